@@ -152,7 +152,8 @@ metrics:
 
 # Use the same values on every node.
 placement:
-  # The replicas of a node that is silent for this long are rebuilt on other nodes. 0 means never.
+  # The replicas of a node that is silent for this long, or whose disk is stuck, are rebuilt on other
+  # nodes. 0 means never.
   dead_after: 10min
   # Bytes per second at which each new replica catches up. 0 means no limit.
   rebuild_rate: 100MiB

@@ -114,7 +114,7 @@ tokens.
 	of the nodes, before timestamps and retention follow it.
 
 *placement*
-	*dead_after*: how long a node may be silent before its replicas are rebuilt on other nodes; 0 means never.++
+	*dead_after*: how long a node may be silent, or its disk stuck, before its replicas are rebuilt on other nodes; 0 means never.++
 *rebuild_rate*: bytes per second at which each new replica catches up; 0 means no limit.++
 *balance_after*: how long a log's preferred leader must be intact before it takes over, and a node up before replicas are rebalanced onto it; 0 turns both off, except for the spread over racks. With 0, a leader with slow or lossy links or a slow disk also keeps its logs, and a link that keeps failing is used again as soon as it looks sound.++
 *mirrors*: what a node keeps of a log that it has no replica of: *cache*, its end in memory, or *full*.++

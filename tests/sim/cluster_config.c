@@ -21,11 +21,13 @@ static void rack_of(unsigned number, char ret_rack[LEAT_RACK_BYTES])
         snprintf(ret_rack, LEAT_RACK_BYTES, "rack-%u", (unsigned)(number % draw.racks));
 }
 
-/* A founder's file lists the founders. A joiner's lists the node table as it is now. */
+/* A founder's file lists the founders. A joiner's lists the node table as it is now, or only
+ * the joiner itself. */
 static void nodes_configure(struct leat_config *config, unsigned number)
 {
     for (unsigned i = 0; i < cluster.count; i++) {
-        if (i != number && (number < draw.nodes ? i >= draw.nodes : !roster_row(i)))
+        if (i != number &&
+            (number < draw.nodes ? i >= draw.nodes : !roster_row(i) || draw.cut_joins))
             continue;
         struct leat_config_node *entry = &config->nodes[config->node_count++];
         *entry = (struct leat_config_node){.id = i + 1, .ipv4 = SIM_IPV4_FIRST + i};

@@ -313,6 +313,7 @@ static void draw_reshaping(bool always)
     if (draw.safety_ms >= SCENE_LONG_MS)
         draw.reshape_ms *= 20;
     draw.joiners = world_draw(STREAM_RESHAPE, 3);
+    draw.cut_joins = world_draw(STREAM_JOINS, 2) ? world_between(STREAM_JOINS, 1, 3) : 0;
     draw.destroy_ms = reshape_maybe(1000, 10000);
     draw.dead_after_ms = reshape_maybe(1000, 5000);
     draw.balance_after_ms = reshape_maybe(200, 3000);

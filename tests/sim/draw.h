@@ -158,6 +158,7 @@
     X(voters_least, "nodes and replicas that an operator leaves; a minority of it may be hurt")    \
     X(nodes_most, "nodes that an operator adds up to")                                             \
     X(joiners, "nodes that are added before the faults begin")                                     \
+    X(cut_joins, "they join cut off from log 0's leader: 1 both ways, 2 towards it, 3 from it")    \
     X(idle_logs, "logs with three replicas and no clients, created before the faults begin")       \
     X(disaster, "1: the faults end with the loss of a majority and a forced recovery")             \
     X(racks, "over which the nodes are spread")                                                    \
@@ -176,7 +177,8 @@
     X(stream_ms, "a program that uses topics is killed or paused; 0: there are none")              \
     X(client_nodes, "added after the joiners, with wall clocks a day ahead; not drawn")            \
     X(sick_disk, "at the end, a voter's disk is stuck (1) or full (2) for two arenas")             \
-    X(sick_end, "then: 2 its node is killed, 3 stopped; 4 new leader; 5 no majority; 6 trim")      \
+    X(sick_end, "then: 2 it is killed, 3 stopped; 4 new leader; 5 no majority; 6 trim; 7 healed")  \
+    X(sick_return_mbit, "its port then receives so slowly that its host must not wait; not drawn") \
     X(full_mirrors, "1: placement.mirrors is full")                                                \
     X(segment_cache_kib, "memory.segment_cache")                                                   \
     X(tier_ms, "a keeper is killed or paused, or the store is down; 0: no log is tiered")          \

@@ -144,6 +144,20 @@ foreach name, kind : {'stuck': '1', 'full': '2'}
   test('sim, a host with a ' + name + ' disk', leat_sim, suite: ['sim', 'unsanitized'], timeout: 300,
     args: sim_args + ['--seed', '1', '--seeds', '6', '--profile', 'bare', '--set', 'upgrade_ms=1', '--set', 'sick_disk=' + kind])
 endforeach
+slow_return = ['upgrade_ms=1', 'sick_disk=1', 'sick_return_mbit=4', 'arena_kib=2048', 'segment_kib=1024',
+  'election_ms=300', 'heartbeat_ms=30', 'delay_us=100', 'mirror_idle_ms=10000']
+cut_joins = ['joiners=1', 'client_nodes=1', 'sick_disk=0', 'old_nodes=0']
+foreach name, sets : {'a host goes on while its replica catches up': slow_return + ['sick_end=1'],
+    'a host goes on after its replica was needed for a vote': slow_return + ['sick_end=5'],
+    'a hung disk is healed': ['nodes=5', 'joiners=1', 'voters_least=3', 'sick_disk=1', 'sick_end=7', 'dead_after_ms=1000'],
+    'nodes join through a relay': cut_joins + ['cut_joins=1'],
+    'nodes that encrypt join through a relay': cut_joins + ['cut_joins=1', 'encrypt=1', 'epoch_bits=10', 'rekey_ms=1000']}
+  args = sim_args + ['--seed', '1', '--seeds', '1', '--profile', 'bare']
+  foreach set : sets + ['safety_ms=100', 'sickness=0']
+    args += ['--set', set]
+  endforeach
+  test('sim, ' + name, leat_sim, args: args, suite: ['sim', 'unsanitized'], timeout: 300)
+endforeach
 foreach name, args : {'changes': ['--profile', 'transactions'], 'forced recoveries': ['--scene', 'disaster']}
   args += sim_args + ['--set', 'client_nodes=2']
   test('sim client nodes, ' + name, leat_sim, args: args + ['--seed', '1', '--seeds', '1'],

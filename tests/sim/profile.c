@@ -34,6 +34,7 @@ static const struct {
     {SIM_small_ms, NETWORK},
     {SIM_partition_ms, NETWORK},
     {SIM_clog_ms, NETWORK},
+    {SIM_cut_joins, NETWORK},
     {SIM_slow_ppm, DISK},
     {SIM_short_ppm, DISK},
     {SIM_again_ppm, DISK},

@@ -48,6 +48,7 @@ enum sim_stream {
     STREAM_STAND_INS,
     STREAM_SICKNESS, /* lasting faults of one node */
     STREAM_WATCHERS,
+    STREAM_JOINS,
     STREAM_COUNT,
 };
 

@@ -34,7 +34,7 @@ foreach folder, names : {
     'backup': ['backup', 'backup_cut', 'backup_history', 'backup_txn', 'backup_verdicts', 'restore'],
     'changes': ['client_nodes', 'clock', 'histories', 'levels', 'membership', 'placement', 'recover'],
     'clients': ['append', 'async', 'block', 'cost', 'limits', 'logs', 'many_logs', 'owners', 'packing', 'readers', 'sessions', 'sparse', 'spinning', 'tail', 'thousand', 'write_path'],
-    'network': ['bad_links', 'cards', 'copies', 'namespaces', 'network', 'packets', 'udp'],
+    'network': ['bad_links', 'cards', 'copies', 'joins_and_repairs', 'namespaces', 'network', 'packets', 'udp'],
     'security': ['access', 'audit', 'cert', 'encryption', 'grants', 'hostile'],
     'storage': ['caches', 'disk', 'divergence', 'failure', 'lost_files', 'repair', 'sick_host', 'space', 'storage', 'tiering'],
     'tools': ['bad_input', 'cli', 'cluster', 'demo', 'environment', 'health', 'json', 'metrics', 'setup', 'top', 'tuning',
@@ -47,7 +47,7 @@ foreach folder, names : {
 endforeach
 foreach name, bound : {'bookmarks': 900, 'caches': 400, 'client_nodes': 600, 'tiering': 900, 'sparse': 400,
     'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
-    'readers': 400, 'sick_host': 400, 'levels': 240, 'tuning': 200,
+    'readers': 400, 'sick_host': 400, 'joins_and_repairs': 400, 'levels': 240, 'tuning': 200,
     'topics': 400, 'backup_history': 400, 'consumers': 400, 'json': 120, 'histories': 400, 'owners': 400, 'packing': 120, 'backup_verdicts': 400,
     'bad_input': 240, 'typed_input': 240, 'tail': 240, 'append': 240, 'logs': 400, 'cli': 240, 'hostile': 300,
     'demo': 300, 'access': 240, 'grants': 240, 'audit': 240, 'sessions': 240, 'clock': 240, 'environment': 240, 'limits': 240,
@@ -56,7 +56,7 @@ foreach name, bound : {'bookmarks': 900, 'caches': 400, 'client_nodes': 600, 'ti
     'membership': 600, 'placement': 600, 'recover': 400, 'backup': 400, 'setup': 200, 'cards': 300, 'metrics': 400,
     'copies': 300, 'top': 300, 'async': 240, 'health': 400, 'space': 400, 'write_path': 300, 'topic_rows': 400, 'groups': 600, 'compaction': 900}
   stages = slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']
-  foreach stage : name == 'bank' ? ['slow'] : stages
+  foreach stage : name in ['bank', 'joins_and_repairs'] ? ['slow'] : stages
     test('system ' + name + (stage == 'slow' ? ', slow' : ''), python, args: script_of[name],
       depends: system_depends, protocol: 'tap', timeout: bound, is_parallel: name not in alone[stage], priority: 5,
       env: {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': stage,

@@ -11,6 +11,7 @@
 #include "cluster.h"
 #include "draw.h"
 #include "faults.h"
+#include "network.h"
 #include "roster.h"
 
 #define ANSWER_NS     (11 * SIM_S) /* a node gives up after ten */
@@ -276,6 +277,25 @@ void reshape_once(void)
 
 /* ---- before and after the faults ---- */
 
+/* MB12: until the cluster has grown, a new node reaches a founder that leads log 0 only through the
+ * others. Nodes of an older release relay nothing, and neither do those that begin to encrypt
+ * (FT6). */
+static void joins_cut(bool has_grown)
+{
+    unsigned leader = NOBODY;
+    if (draw.cut_joins == 0 || draw.nodes < 3 || draw.old_nodes > 0 || draw.encrypt == 2)
+        return;
+    (void)check_leader(0, &leader);
+    for (unsigned node = (unsigned)draw.nodes; node < draw.nodes + draw.joiners + draw.client_nodes;
+         node++) {
+        for (unsigned founder = 0; founder < draw.nodes; founder++) {
+            bool is_cut = founder == leader && !has_grown;
+            network.links[node][founder].cut = is_cut && draw.cut_joins != 3;
+            network.links[founder][node].cut = is_cut && draw.cut_joins != 2;
+        }
+    }
+}
+
 bool reshape_has_grown(const char **ret_why)
 {
     bool is_short = cluster.count < draw.nodes + draw.joiners + draw.client_nodes;
@@ -285,7 +305,9 @@ bool reshape_has_grown(const char **ret_why)
     if (is_short && all.busy == 0)
         add(NOBODY);
     *ret_why = "a node is not added";
-    return !is_short && all.busy == 0 && roster_is_settled(ret_why);
+    bool has_grown = !is_short && all.busy == 0 && roster_is_settled(ret_why);
+    joins_cut(has_grown);
+    return has_grown;
 }
 
 static void *fill_main(void *context)

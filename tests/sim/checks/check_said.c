@@ -250,7 +250,11 @@ static void message_look(unsigned node, const struct leat_wire_header *wire, uin
         return;
     message.to = (uint8_t)(wire->to_node - 1);
     struct replica *replica = &check_replicas[node][log_id];
-    if (message.kind == LEAT_MESSAGE_APPEND_ACK && replica->log && replica->log->stand_in.cache)
+    bool has_cache = replica->log && replica->log->stand_in.cache;
+    if (has_cache && message.from_name != LEAT_NAME_MIRROR)
+        world_fail("TC12", "node %u speaks for its replica of log %u beside a tail cache", node + 1,
+                   log_id);
+    if (has_cache && message.kind == LEAT_MESSAGE_APPEND_ACK)
         return; /* TC5: the replica has promised nothing by it */
     asked_look(node, &message, log_id);
     if (cluster.nodes[node].lost)

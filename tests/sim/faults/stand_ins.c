@@ -3,6 +3,7 @@
 
 #include "check_private.h"
 #include "client.h"
+#include "network.h"
 #include "replication/quorum.h"
 #include "storage/blocks.h"
 #include "witness.h"
@@ -10,24 +11,46 @@
 #define STEP_NS (10 * SIM_MS)
 
 enum { DISK_STUCK = 1, DISK_FULL };
-enum { END_DISK_WORKS = 1, END_KILL, END_STOP, END_NEW_LEADER, END_NO_MAJORITY, END_TRIM };
+enum {
+    END_DISK_WORKS = 1,
+    END_KILL,
+    END_STOP,
+    END_NEW_LEADER,
+    END_NO_MAJORITY,
+    END_TRIM,
+    END_HEALED
+};
 
 static struct {
     unsigned node;
     bool is_sick;
     uint64_t trim_pos, works_ns;
+    uint64_t served_pos;  /* by the cache when the disk recovered, */
+    uint32_t served_term; /* and its term then; 0: there was none */
     bool was_used[SIM_HOSTS_MAX][LEDGER_LOGS_MAX];
 } all;
 
 /* Only a cluster with a node table has tail caches. */
 void stand_ins_draw(bool is_allowed)
 {
-    draw.sick_end = world_between(STREAM_STAND_INS, END_DISK_WORKS, END_TRIM);
+    draw.sick_end = world_between(STREAM_STAND_INS, END_DISK_WORKS, END_HEALED);
     if (draw_reshapes() && is_allowed && world_draw(STREAM_STAND_INS, 3) == 0)
         draw.sick_disk = world_between(STREAM_STAND_INS, DISK_STUCK, DISK_FULL);
 }
 
 /* ---- checks ---- */
+
+/* A new term may have needed the replica's vote. */
+static void check_return(unsigned node, const struct node_log *replica)
+{
+    if (all.served_term == 0 || node != all.node || replica->id != WITNESS_LOG)
+        return;
+    if (replica->core.memory_pos < all.served_pos &&
+        replica->core.name_wanted != LEAT_NAME_MIRROR &&
+        replica->stand_in.cache->core.term == all.served_term)
+        world_fail("TC11", "node %u gives up its cache of log %u before its replica has caught up",
+                   node + 1, replica->id);
+}
 
 void stand_ins_check(unsigned node, const struct node_log *cache)
 {
@@ -37,8 +60,10 @@ void stand_ins_check(unsigned node, const struct node_log *cache)
     if (cache->core.name != LEAT_NAME_MIRROR || cache->core.role != LEAT_FOLLOWER)
         world_fail("TC5", "node %u has a name or a role with its cache of log %u", node + 1,
                    cache->id);
-    if (replica->role != LEAT_FOLLOWER || replica->leader != LEAT_CORE_NOBODY)
+    if (replica->role != LEAT_FOLLOWER)
         world_fail("TC6", "node %u takes part in log %u with two copies", node + 1, cache->id);
+    if (!cache->stand_in.replica->stand_in.is_wanted)
+        check_return(node, cache->stand_in.replica);
     if (!cache->installing)
         check_commit(node, cache);
 }
@@ -142,6 +167,33 @@ static void end_with_trim(unsigned leader)
     await(replica_has_trimmed, "TC8", "its replica keeps what was trimmed");
 }
 
+static bool is_movable(const struct leat_placement_row *placement)
+{
+    return placement->holder_count >= 3 && placement->holder_count < roster_count(LEAT_NODE_ACTIVE);
+}
+
+static bool is_healed(void)
+{
+    for (uint32_t id = 0; id <= draw.logs; id++) {
+        if (roster_name(id, all.node) != LEAT_NAME_MIRROR &&
+            (roster.placements[id].moving || is_movable(&roster.placements[id])))
+            return false;
+    }
+    return true;
+}
+
+static void end_with_healing(void)
+{
+    for (unsigned i = 0; i < cluster.count; i++) {
+        if (!cluster.nodes[i].removed && cluster.nodes[i].host.hurt)
+            return;
+    }
+    if (draw.sick_disk != DISK_STUCK || draw.dead_after_ms == 0)
+        return;
+    await(is_healed, "PL7", "a replica stays on it although another node could take it");
+    serve(draw.segment_kib << 10);
+}
+
 static void episode_end(void)
 {
     struct sim_node *node = &cluster.nodes[all.node];
@@ -163,7 +215,40 @@ static void episode_end(void)
         end_without_majority(leader);
     } else if (draw.sick_end == END_TRIM) {
         end_with_trim(leader);
+    } else if (draw.sick_end == END_HEALED) {
+        end_with_healing();
     }
+}
+
+/* The replica needs several seconds for what it lacks. */
+static void serve_over_slow_port(void)
+{
+    uint64_t end_pos = check_committed_end(WITNESS_LOG);
+    network.ports[all.node][1].mbit = draw.sick_return_mbit;
+    all.works_ns = world.now_ns + SIM_S;
+    await(is_time_to_work, "SIM", "the time does not pass");
+    serve(1);
+    if (!world.ending && sick_replica() && sick_replica()->core.memory_pos >= end_pos)
+        world_fail("TC11", "the programs on node %u wait until its replica has caught up",
+                   all.node + 1);
+    network.ports[all.node][1].mbit = 0;
+}
+
+/* The host appends while its replica catches up. */
+static void episode_recover(void)
+{
+    const struct node_log *cache = sick_replica() ? sick_replica()->stand_in.cache : NULL;
+    if (cache && cache->core.reconciled && sick_replica()->core.name_wanted != LEAT_NAME_MIRROR &&
+        draw.sick_end == END_DISK_WORKS) {
+        all.served_pos = cache->core.commit_d;
+        all.served_term = cache->core.term;
+    }
+    disk_set(false);
+    if (draw.sick_return_mbit > 0)
+        serve_over_slow_port();
+    witness_ask(draw.segment_kib << 10);
+    await(replica_serves, "TC7", "its replica does not return");
+    serve(1);
 }
 
 bool stand_ins_run(void)
@@ -180,9 +265,7 @@ bool stand_ins_run(void)
     disk_set(true);
     serve((2 * draw.arena_kib + 2 * draw.segment_kib) << 10);
     episode_end();
-    disk_set(false);
-    await(replica_serves, "TC7", "its replica does not return");
-    serve(1);
+    episode_recover();
     witness_stop();
     return true;
 }

@@ -7,7 +7,7 @@ import sys
 import folders  # noqa: F401
 from cluster import check, read_file, run_tests
 from disks import MIB
-from members import Load, ask, conclude, create, healthy, lead, run, settings, spawn, until
+from members import Load, ask, conclude, create, healthy, lead, placement, run, settings, spawn, until
 from replicas import lines
 from test_health import problems
 from test_space import disks
@@ -164,6 +164,25 @@ def end_does_not_go_back(cluster):
         check(run(three, "tail", 1, "-n", 1).stdout == last, "the replica's last record")
 
 
+def hung_disk_is_healed(cluster):
+    one, _, three, *_ = cluster.nodes
+    with disks(cluster, [three], 64) as disk_of:
+        cluster.start()
+        run(one, "node", "upgrade")
+        log = create(one, "moved", on=[1, 2, 3])
+        healthy(one)
+        _, output = follow(three, "followed", log)
+        disk_of[three].freeze()
+        data = append(three, log, 1, "before")
+        until(lambda: placement(one, log)["replicas"] in ([1, 2, 4], [1, 2, 5]), "the replica to be rebuilt")
+        check(any(node.says("node 3 has a stuck disk for longer") for node in cluster.nodes), "the reason")
+        data += append(three, log, 6, "during")
+        disk_of[three].thaw()
+        data += append(three, log, 1, "after")
+        becomes_healthy(one)
+        until(lambda: read_file(output, "rb") == data, "the reader that follows")
+
+
 def readers_say_what_they_miss(cluster):
     one, two, three = cluster.nodes
     cluster.start()
@@ -200,6 +219,7 @@ TESTS = [
     ("a host uses a log that is created while its disk hangs", created_on_hung_disk, settings()),
     ("a host uses a log that is created while its disk is full", created_on_full_disk, settings()),
     ("a log's end does not go back when the replica returns", end_does_not_go_back, settings()),
+    ("a disk that hangs for good is healed", hung_disk_is_healed, settings(5, dead_after="2s")),
     ("readers say when their node is hung or cut off", readers_say_what_they_miss, settings()),
 ]
 
