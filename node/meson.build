@@ -29,7 +29,8 @@ node_folders = {
               'bursts.c', 'reassembly.c', 'session.c', 'submit.c', 'tail.c', 'topics.c'],
   'control': ['audit.c', 'control.c', 'control_cut.c', 'control_events.c', 'control_limit.c', 'control_memfd.c', 'control_serve.c',
               'control_channels.c', 'control_rings.c', 'control_socket.c', 'left.c',
-              'rings.c', 'segments.c', 'segments_table.c', 'status_cluster.c', 'status_json.c', 'touch.c'],
+              'rings.c', 'segments.c', 'segments_table.c', 'status_cluster.c', 'status_json.c',
+              'status_speeds.c', 'touch.c'],
   # apply/ and lifecycle/ see the worker too, so they are part of its archive.
   '.': ['apply/apply.c', 'lifecycle/caches.c', 'lifecycle/expulsion.c', 'lifecycle/lifecycle.c', 'lifecycle/lifecycle_place.c',
         'lifecycle/lifecycle_stand_in.c',

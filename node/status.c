@@ -87,6 +87,7 @@ static void status_fill_peers(struct node_worker *worker, struct node_status *st
         status->peers[at].worker_count = peer->worker_count;
         status->peers[at].incarnation = link->incarnation;
         status->peers[at].heard_ago_ns = worker->env.now_ns - link->heard_ns;
+        status->peers[at].known_ns = peer->met_ns != 0 ? worker->env.now_ns - peer->met_ns : 0;
         status->peers[at].disk = usage_disk(&worker->logs, peer->node_id);
         status->peers[at].mark = marks_kept(&worker->peers, peer->node_id, 0);
         const struct keyring_peer *keys =

@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "base/compare.h"
 #include "worker.h"
 
 /* Where the cursor stands for the three parts. */
@@ -128,6 +129,63 @@ static void view_fill_links(const struct peer_table *peers, struct node_status *
     }
 }
 
+/* Returns the node's place, or -1 if the table is full. */
+static int view_add_speed(struct status_speeds *speeds, uint32_t node_id, uint32_t write_us,
+                          uint32_t flags)
+{
+    int place = status_speeds_place(speeds, node_id);
+    if (place < 0 && speeds->count == LEAT_NODES_MAX)
+        return -1;
+    if (place < 0) {
+        place = (int)speeds->count++;
+        speeds->nodes[place].node_id = node_id;
+    }
+    struct status_speed *speed = &speeds->nodes[place];
+    speed->write_us = (uint32_t)larger(speed->write_us, least(write_us, LEAT_ESTIMATE_UNKNOWN));
+    speed->is_slow |= (flags & LEAT_FITNESS_DISK_SLOW) != 0;
+    return place;
+}
+
+static void view_add_way(struct status_speeds *speeds, int from, int to,
+                         struct leat_estimate estimate, uint16_t troubles)
+{
+    if (from < 0 || to < 0 || from == to)
+        return;
+    struct status_way *way = &speeds->ways[from][to];
+    way->round_trip_us = (uint32_t)larger(way->round_trip_us, estimate.least_us);
+    way->troubles |= troubles;
+    way->is_troubled |= estimate.is_troubled;
+    speeds->has_faults |= (troubles & (LEAT_TROUBLE_NAMED | LEAT_TROUBLE_WARNED)) != 0;
+}
+
+/* A node need only be live, so that a flapping link is also seen in the middle of an outage. */
+static void view_fill_speeds(const struct peer_table *peers, struct status_speeds *speeds)
+{
+    const struct node_env *env = peers->env;
+    int places[LEAT_NODES_MAX];
+    memset(places, -1, sizeof(places));
+    int own = view_add_speed(speeds, env->config->node_id, env->disk.write_us, env->disk.flags);
+    if (env->self < LEAT_NODES_MAX)
+        places[env->self] = own;
+    speeds->noise_us = monitor_noise_us(peers);
+    for (const struct node_peer *peer = peers->all; peer < peers->all + peers->count; peer++) {
+        const struct monitor_report *report = monitor_report_of(peers, peer);
+        if (peer->node_id != 0 && view_is_live(peers, peer->member))
+            places[peer->member] =
+                view_add_speed(speeds, peer->node_id, report ? report->figures.write_us : 0,
+                               report ? report->figures.flags : 0);
+    }
+    for (const struct node_peer *peer = peers->all; peer < peers->all + peers->count; peer++) {
+        const struct monitor_report *report = monitor_report_of(peers, peer);
+        if (peer->node_id == 0)
+            continue;
+        view_add_way(speeds, own, places[peer->member], peer->monitor.way, peer->monitor.both);
+        for (unsigned member = 0; report && member < LEAT_NODES_MAX; member++)
+            view_add_way(speeds, places[peer->member], places[member], report->routes[member].way,
+                         report->routes[member].both);
+    }
+}
+
 void node_view_fill(const struct node_worker *worker, struct node_status *status)
 {
     const struct log_table *logs = &worker->logs;
@@ -152,5 +210,6 @@ void node_view_fill(const struct node_worker *worker, struct node_status *status
             view_report(status, &logs->reports.heard[i].replica);
     }
     view_fill_links(&worker->peers, status);
+    view_fill_speeds(&worker->peers, &status->speeds);
     status->cursor = STATUS_CURSOR_END;
 }

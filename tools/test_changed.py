@@ -46,6 +46,8 @@ TESTS_BY_PREFIX = {
     "apps/": ["layers", "apps *", "compat gateways"],
     "tools/cli/backup/": ["layers", "system backup*", "compat data"],
     "tools/cli/doctor/": ["layers", "system setup", "system tuning", "system encryption", "compat interfaces"],
+    "tools/cli/node/": ["layers", "health-warnings", "client cli", "system cli", "system json", "system *_input",
+                        "compat interfaces", "guide"],
     "tools/cli/top/": ["layers", "top-collect", "system top", "compat interfaces"],
     "tools/cli/": ["layers", "client cli", "system cli", "system json", "system *_input", "compat interfaces", "guide"],
     "tools/daemon/": ["layers", "system metrics", "system environment", "system bad_input"],

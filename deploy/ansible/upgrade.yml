@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Installs the packages and the inventory's configuration, and restarts one node at a time. The play
-# stops at the first node before or after which the cluster is not healthy. The gateways restart after
-# the last node.
+# stops at the first node before or after which the cluster is not healthy, or before which it has
+# warnings. The gateways restart after the last node.
 - name: Upgrade one node at a time
   hosts: leat
   become: true
@@ -11,7 +11,7 @@
     - name: Survey
       ansible.builtin.import_role: {name: leat, tasks_from: survey}
     - name: Check before
-      ansible.builtin.import_role: {name: leat, tasks_from: healthy}
+      ansible.builtin.import_role: {name: leat, tasks_from: before_stop}
     - name: Install
       ansible.builtin.import_role: {name: leat, tasks_from: install}
     - name: Configure

@@ -75,6 +75,38 @@ groups:
           summary: "{{ $value }} links no longer carry datagrams of net.mtu bytes."
           action: "leat health names them. Check the MTU of each switch and tunnel on the way."
 
+      - alert: LeatLinkLate
+        expr: max by (job) (leat_cluster_degraded_links{cause="late"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The round trip of {{ $value }} links has grown far beyond their best."
+          action: "leat health names them. Look for a new route, and for full queues on the way."
+
+      - alert: LeatLinkFlapping
+        expr: max by (job) (leat_cluster_degraded_links{cause="flapping"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} links fail again and again."
+          action: "leat health names them. Check the cables, and the switches' logs."
+
+      - alert: LeatLinkLimited
+        expr: max by (job) (leat_cluster_degraded_links{cause="limited"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} links lose datagrams under load."
+          action: "leat health names them. Look for a rate limit on the way."
+
+      - alert: LeatCommitsSlow
+        expr: max by (job, cause) (leat_cluster_slow_logs) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A bad {{ $labels.cause }} delays the commits of {{ $value }} logs."
+          action: "leat health names it."
+
       - alert: LeatRackCrowded
         expr: max by (job) (leat_cluster_crowded_logs) > 0
         for: 15m
@@ -135,6 +167,14 @@ groups:
         annotations:
           summary: "1% of the writes of {{ $labels.instance }} take over 50 ms."
           action: "Check the disk, and what else uses it."
+
+      - alert: LeatDiskSlowerThanOthers
+        expr: leat_disk_slow == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is much slower than another node's."
+          action: "Check the disk, and what else uses it. Stop no other node meanwhile."
 
       - alert: LeatDiskStuck
         expr: leat_disk_stuck == 1

@@ -487,7 +487,7 @@ resumes the wait.
 	Older versions cannot run in the cluster afterwards. Without *--force*, it refuses while a
 	program is attached whose libleat could not read that level, and names the process.
 
-*health*
+*health* [*--strict*]
 	Exits with 0 if every log takes appends and would survive the losses that its replicas and the
 	racks allow. Otherwise it lists the problems and exits with 1. *--json* prints _healthy_, the
 	arrays of node ids _down_, _disk_full_, _disk_stuck_ and _unreported_, and the arrays of logs
@@ -499,14 +499,25 @@ resumes the wait.
 	The array _conflicts_ lists nodes of another history, each with _node_, _address_, _found_,
 	_said_, _stopped_ and _text_.
 
+	It also prints warnings: _slow-disk_, _late-link_, _flapping-link_, _limited-link_,
+	_slow-commits_, _brief-link-fault_ and _brief-stall_. They come before the line "healthy:", and
+	change neither that line, nor _healthy_, nor the exit code. With *--strict*, a warning counts as
+	a problem. Use that before you stop a node.
+
+	Each element of the array _warnings_ has its name in _warning_, a _text_, and the _nodes_ of its
+	disk or link. _slow-disk_ also has _write_ns_, which is 0 if it is not known. _slow-commits_ has
+	the ids of the _logs_, their _log_count_, the _cause_ (disk or link), and _commit_ns_, the longest
+	of their estimated commit times. _brief-link-fault_ has the _problem_ that has ended, and
+	_brief-stall_ has _logs_ and _log_count_.
+
 # OPERATING A NODE
 
 *cluster* ...
 	Runs a cluster on this host. See *leat-cluster*(1).
 
 *top* [*--listen* [_ADDRESS_]:_PORT_] [*--interval* _TIME_]
-	Shows the nodes, the links to them, the problems of *health*, and a row for each topic, plain
-	log and service, the busiest first. It refreshes every _TIME_ (1 s), or less often if the node's
+	Shows the nodes, the links to them, the problems and warnings of *health*, and a row for each
+	topic, plain log and service, the busiest first. It refreshes every _TIME_ (1 s), or less often if the node's
 	answers are long. Arrows, PgUp, PgDn, Home and End scroll, and *q* quits. It reconnects to a
 	node that restarts.
 
@@ -533,8 +544,8 @@ resumes the wait.
 	node N, which is _relay_ in JSON. A tilde marks a word that the terminal's edge has cut.
 
 	With *--json*, or if stdout is no terminal, it measures for one interval and prints that. The
-	object has _node_, _logs_, _interval_ns_, _total_, _problems_, _nodes_ and _rows_. An unknown
-	figure is null, and _partial_ names those with a star.
+	object has _node_, _logs_, _interval_ns_, _total_, _problems_, _warnings_, _nodes_ and _rows_.
+	An unknown figure is null, and _partial_ names those with a star.
 
 	*--listen* serves a read-only web page instead, without authentication. The default _ADDRESS_
 	is 127.0.0.1. On loopback, it refuses a request for a host name other than localhost.

@@ -63,7 +63,7 @@ from nodes that die or leave. *leat_log_unpin* lets the cluster rebalance it aga
 
 *leat_cluster_status* returns a JSON object, which the caller frees. It has *cluster* (the UUID),
 *node_id* (the node that answered), *feature_level*, *last_node_id* (the highest id that was ever
-given), *last_log_id* (the same for logs), and four arrays. *expelled* is empty, or says why the
+given), *last_log_id* (the same for logs), and six arrays. *expelled* is empty, or says why the
 node has stopped serving: removed, banned or not_joined. *expelled_text* says so in words.
 
 *recovering*
@@ -75,6 +75,8 @@ node has stopped serving: removed, banned or not_joined. *expelled_text* says so
 	*feature_level* (the highest that it supports; 0 if unknown), *replaces*, the numbers of
 	*replicas* and *leaders*, and the *token* of a joining node. *disk_bytes* and *disk_free_bytes* are
 	0 if they are not known. *disk_full*, *disk_stuck* and *unreported* are as in *leat health*.
+	*disk_slow* is its warning slow-disk, and *disk_write_ns* the time of a recent write, or 0.
+	*known_ns* is the time since the answering node first heard that node after its last start, or 0.
 
 *logs*
 	*id*, *name*, *replication_factor*, *version* (of its placement), *moving*, *leader* (0 if there
@@ -83,11 +85,16 @@ node has stopped serving: removed, banned or not_joined. *expelled_text* says so
 	*rebuilding* has *node*, *done_bytes* and *total_bytes* for each replica that is being copied.
 	*disk_bytes* is the size of the largest copy's files, or 0 if it is not known. *pinned* is true
 	after an operator's move. The array *behind*, and *stalled*, *blocked* and *crowded*, are as in
-	*leat health*.
+	*leat health*. A log whose commits a bad disk or link delays has the object *slow_commits*, with the
+	lowest estimate *commit_ns*, the largest *cause* (disk or link), and the *nodes* of that disk or link.
 
 *bad_links*
 	Links between two running nodes that have a fault: the two *nodes*, and *cut*, *slow*, *lossy* and
 	*small_mtu*. At most 256 are listed.
+
+*degraded_links*
+	Likewise for the warnings of *leat health*: the two *nodes*, and *late*, *flapping* and *limited*.
+	A link can be in both arrays.
 
 *conflicts*
 	Nodes of another history that this node hears: *node*, *address* (empty for a listed node), *found*

@@ -82,6 +82,33 @@ struct node_status_bad_link {
     uint32_t troubles;    /* of LEAT_TROUBLE_NAMED */
 };
 
+/* The route from one node to another, and the link between them. */
+struct status_way {
+    uint32_t round_trip_us; /* the lower bound of its estimate */
+    uint16_t troubles;      /* of the link: enum leat_link_trouble */
+    bool is_troubled;       /* the route's estimate is */
+};
+
+/* The disks and routes of the nodes that are up: the worst that any worker knows of each. */
+struct status_speeds {
+    uint32_t count;
+    uint32_t noise_us; /* as for leat_estimate_is_better() */
+    bool has_faults;
+    struct status_speed {
+        uint32_t node_id;
+        uint32_t write_us; /* 0: not known */
+        bool is_slow, can_write;
+    } nodes[LEAT_NODES_MAX];
+    struct status_way ways[LEAT_NODES_MAX][LEAT_NODES_MAX]; /* by places in `nodes` */
+};
+
+/* Commits that a bad disk or link delays. */
+struct status_delay {
+    uint32_t commit_us;
+    uint32_t node_id;
+    bool is_disk; /* the largest cause is that node's disk; otherwise its link to the leader */
+};
+
 struct node_status_worker {
     uint32_t clients, log_count;
     uint64_t passes, busy_passes, rests, sleeps, client_violations, short_paths, relayed;
@@ -168,8 +195,9 @@ struct node_status {
         uint32_t worker_count;
         uint32_t relay_id; /* the node through which worker 0 sends to it; 0: none */
         uint64_t incarnation, heard_ago_ns;
-        uint64_t serial; /* of its certificate; 0: there is no session */
-        uint32_t mark;   /* the newest of this node's that is known to be on its disk (marks.c) */
+        uint64_t known_ns; /* for how long that incarnation has been known */
+        uint64_t serial;   /* of its certificate; 0: there is no session */
+        uint32_t mark;     /* the newest of this node's that is known to be on its disk (marks.c) */
         struct node_disk disk;
         struct node_status_link link;
     } peers[LEAT_NODES_MAX];
@@ -189,6 +217,7 @@ struct node_status {
     struct node_view_log view[LEAT_LOGS_MAX]; /* by row of the catalogue */
     uint32_t bad_link_count;
     struct node_status_bad_link bad_links[STATUS_BAD_LINKS_MAX];
+    struct status_speeds speeds;
     struct node_space space; /* for the cluster view */
     struct status_asking asking;
     struct node_status_led led[LEAT_LOGS_MAX]; /* by row of the catalogue */
@@ -198,5 +227,14 @@ struct node_status {
 char *status_cluster_json(struct node_status *status);
 /* Of its leaders, lagging replicas and nodes that are up. */
 uint64_t status_cluster_digest(const struct node_status *status);
+
+/* status_speeds.c: -1 if the node is not up. */
+int status_speeds_place(const struct status_speeds *speeds, uint32_t node_id);
+/* The worse of both directions, between two places. */
+struct status_way status_speeds_way(const struct status_speeds *speeds, unsigned one,
+                                    unsigned other);
+/* False: no bad disk or link delays the commits of such a log, or it cannot commit at all. */
+bool status_speeds_find_delay(const struct status_speeds *speeds, uint32_t leader_id,
+                              const uint32_t *voter_ids, unsigned count, struct status_delay *ret);
 
 #endif

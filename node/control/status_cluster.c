@@ -134,6 +134,41 @@ static uint64_t view_log_bytes(const struct node_status *status, uint32_t index,
     return 0;
 }
 
+/* USAGE also covers a node's workers that no worker here has a link to. */
+static void view_complete_speeds(struct node_status *status)
+{
+    struct status_speeds *speeds = &status->speeds;
+    for (struct status_speed *node = speeds->nodes; node < speeds->nodes + speeds->count; node++) {
+        struct node_disk disk = view_disk(status, node->node_id);
+        node->can_write = disk_is_writable(disk);
+        node->is_slow |= (disk.flags & LEAT_DISK_SLOW) != 0;
+        speeds->has_faults |= node->is_slow;
+    }
+}
+
+/* Ascending. A disk has the same node twice. */
+static void add_ends(cJSON *object, uint32_t one, uint32_t other)
+{
+    cJSON *ids = cJSON_AddArrayToObject(object, "nodes");
+    cJSON_AddItemToArray(ids, cJSON_CreateNumber(one < other ? one : other));
+    if (one != other)
+        cJSON_AddItemToArray(ids, cJSON_CreateNumber(one < other ? other : one));
+}
+
+static void add_slow_commits(cJSON *object, const struct node_status *status, uint32_t leader,
+                             uint64_t voters)
+{
+    uint32_t ids[LEAT_NODES_MAX];
+    struct status_delay delay;
+    unsigned count = view_ids(&status->catalogue, voters, ids);
+    if (!status_speeds_find_delay(&status->speeds, leader, ids, count, &delay))
+        return;
+    cJSON *slow = cJSON_AddObjectToObject(object, "slow_commits");
+    add(slow, "commit_ns", delay.commit_us * UINT64_C(1000));
+    cJSON_AddStringToObject(slow, "cause", delay.is_disk ? "disk" : "link");
+    add_ends(slow, delay.node_id, delay.is_disk ? delay.node_id : leader);
+}
+
 static cJSON *view_log_json(const struct node_status *status, uint32_t index,
                             struct view_counts *counts)
 {
@@ -181,6 +216,7 @@ static cJSON *view_log_json(const struct node_status *status, uint32_t index,
     cJSON_AddBoolToObject(object, "pinned", placement_chooser(placement) == LEAT_CHOOSER_OPERATOR);
     add(object, "disk_bytes", view_log_bytes(status, index, settled));
     add_rebuilding(object, status, log, target & ~settled);
+    add_slow_commits(object, status, log->leader, settled);
     return object;
 }
 
@@ -227,6 +263,13 @@ static void add_disk(cJSON *object, struct node_disk disk)
     cJSON_AddBoolToObject(object, "unreported", disk.is_awaited);
 }
 
+static void add_disk_speed(cJSON *object, const struct status_speeds *speeds, uint32_t node_id)
+{
+    int place = status_speeds_place(speeds, node_id);
+    cJSON_AddBoolToObject(object, "disk_slow", place >= 0 && speeds->nodes[place].is_slow);
+    add(object, "disk_write_ns", place >= 0 ? speeds->nodes[place].write_us * UINT64_C(1000) : 0);
+}
+
 static cJSON *view_node_json(const struct node_status *status, unsigned index,
                              const struct view_counts *counts)
 {
@@ -236,11 +279,13 @@ static cJSON *view_node_json(const struct node_status *status, unsigned index,
     const struct leat_node_row *row = &status->catalogue.nodes[index];
     bool up = row->node_id == status->node_id;
     uint32_t feature_level = up ? LEAT_FEATURE_LEVEL_MAX : 0;
+    uint64_t known_ns = up ? status->uptime_ns : 0;
     struct node_library oldest = status->oldest_library;
     for (uint32_t i = 0; i < status->peer_count; i++) {
         if (status->peers[i].node_id != row->node_id)
             continue;
         up = status->peers[i].heard;
+        known_ns = status->peers[i].known_ns;
         feature_level = status->peers[i].feature_level;
         oldest = status->peers[i].oldest_library;
     }
@@ -264,6 +309,8 @@ static cJSON *view_node_json(const struct node_status *status, unsigned index,
     add(object, "replicas", counts->replicas[index]);
     add(object, "leaders", counts->leaders[index]);
     add_disk(object, view_disk(status, row->node_id));
+    add_disk_speed(object, &status->speeds, row->node_id);
+    add(object, "known_ns", known_ns);
     if (row->state == LEAT_NODE_JOINING)
         add_token(object, status->config, row->node_id);
     return object;
@@ -306,6 +353,24 @@ static void add_bad_links(cJSON *root, const struct node_status *status)
     }
 }
 
+static void add_degraded_links(cJSON *root, const struct status_speeds *speeds)
+{
+    cJSON *links = cJSON_AddArrayToObject(root, "degraded_links");
+    for (unsigned one = 0; one < speeds->count; one++) {
+        for (unsigned other = one + 1; other < speeds->count; other++) {
+            unsigned troubles = status_speeds_way(speeds, one, other).troubles;
+            if (!(troubles & LEAT_TROUBLE_WARNED))
+                continue;
+            cJSON *object = cJSON_CreateObject();
+            add_ends(object, speeds->nodes[one].node_id, speeds->nodes[other].node_id);
+            cJSON_AddBoolToObject(object, "late", (troubles & LEAT_TROUBLE_LATE) != 0);
+            cJSON_AddBoolToObject(object, "flapping", (troubles & LEAT_TROUBLE_FLAPPING) != 0);
+            cJSON_AddBoolToObject(object, "limited", (troubles & LEAT_TROUBLE_LIMITED) != 0);
+            cJSON_AddItemToArray(links, object);
+        }
+    }
+}
+
 static void add_recovering(cJSON *root, const struct node_status *status)
 {
     cJSON *ids = cJSON_AddArrayToObject(root, "recovering");
@@ -341,6 +406,7 @@ char *status_cluster_json(struct node_status *status)
     bool has_nodes = catalogue_has_nodes(catalogue);
     if (!has_nodes)
         view_derive_from_founders(status);
+    view_complete_speeds(status);
     racks_of(catalogue, &counts.racks);
     counts.staying = planner_staying(catalogue);
     char cluster[LEAT_UUID_TEXT_BYTES];
@@ -365,6 +431,7 @@ char *status_cluster_json(struct node_status *status)
             nodes, view_node_json(status, (unsigned)catalogue_node(catalogue, ids[i]), &counts));
     add_conflicts(root, status);
     add_bad_links(root, status);
+    add_degraded_links(root, &status->speeds);
     add_recovering(root, status);
     char *text = leat_json_print(root);
     cJSON_Delete(root);

@@ -198,6 +198,7 @@ void peers_greet(struct peer_table *peers, unsigned index, const struct leat_wir
         peer->probes = false;
         peer->mute_ns = peer->mute_heard_ns = 0;
         link->fitness_flags = 0;
+        peer->met_ns = peers->env->now_ns;
         monitor_forget(peers, index);
     }
     (void)replay_take(&link->taken, view->header->number);

@@ -139,6 +139,7 @@ struct node_peer {
     uint16_t heard_port;
     uint8_t heard_workers;
     uint64_t added_ns;
+    uint64_t met_ns;     /* when its present incarnation was first heard; 0: none has been */
     uint64_t retired_ns; /* when the node table was first found without it */
     struct node_items items;
     struct monitor_peer monitor;

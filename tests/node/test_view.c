@@ -423,6 +423,86 @@ static void leaders_come_from_recent_heartbeats(void **state)
     expect("nodes", 1, "leaders", "0");
 }
 
+/* ---- speeds: node 1 leads log 7, whose other voters are nodes 4 and 9 ---- */
+
+static struct monitor_report *report_of(unsigned peer)
+{
+    return &viewers[1]->peers.all[peer].monitor.report;
+}
+
+/* From node 1 to node 4 (member 2) or node 9 (member 0). */
+static void set_way(unsigned member, uint32_t round_trip_us, uint16_t troubles, bool is_troubled)
+{
+    report_of(0)->routes[member] = (struct monitor_route){
+        .way = {round_trip_us, round_trip_us, is_troubled}, .both = troubles};
+}
+
+static void lead_three_voters(void)
+{
+    catalogue.placements[7] = placement_found(&catalogue, 7, 7, 3);
+    claim(0, 7, 5);
+    for (unsigned peer = 0; peer < 2; peer++) {
+        viewers[1]->peers.all[peer].links[0].heard_ns = viewers[1]->env.now_ns;
+        report_of(peer)->heard_ns = viewers[1]->env.now_ns;
+        report_of(peer)->figures.write_us = viewers[1]->env.disk.write_us = 1000;
+    }
+}
+
+/* NULL: the commits are not slow. */
+static void expect_delay(const char *json)
+{
+    look(viewers);
+    expect("logs", 7, "leader", "1");
+    if (json)
+        expect("logs", 7, "slow_commits", json);
+    else
+        assert_null(cJSON_GetObjectItem(cJSON_GetArrayItem(cJSON_GetObjectItem(view, "logs"), 7),
+                                        "slow_commits"));
+}
+
+static void a_slow_disk_delays_commits_only_if_they_need_it(void **state)
+{
+    (void)state;
+    lead_three_voters();
+    report_of(1)->figures =
+        (struct leat_wire_fitness){.flags = LEAT_FITNESS_DISK_SLOW, .write_us = 600000};
+    expect_delay(NULL);
+    expect("nodes", 1, "disk_slow", "true");
+    expect("nodes", 1, "disk_write_ns", "600000000");
+    expect("nodes", 2, "disk_slow", "false");
+    set_way(0, 400000, 0, false); /* the other follower is at a distant site */
+    expect_delay("{\"commit_ns\":401000000,\"cause\":\"disk\",\"nodes\":[4]}");
+    set_way(0, 0, 0, false);
+    viewers[1]->env.disk.flags = LEAT_FITNESS_DISK_SLOW;
+    viewers[1]->env.disk.write_us = 300000;
+    expect_delay("{\"commit_ns\":300000000,\"cause\":\"disk\",\"nodes\":[9]}");
+    set_way(0, 200000, LEAT_TROUBLE_LATE, false);
+    expect_delay("{\"commit_ns\":500000000,\"cause\":\"disk\",\"nodes\":[9]}");
+    viewers[1]->env.disk.write_us = 100000;
+    expect_delay("{\"commit_ns\":300000000,\"cause\":\"link\",\"nodes\":[1,9]}");
+}
+
+static void distance_is_no_cause_and_warnings_are_no_bad_links(void **state)
+{
+    (void)state;
+    lead_three_voters();
+    set_way(0, 200000, 0, false);
+    set_way(2, 400000, 0, false);
+    expect_delay(NULL);
+    set_way(2, 900000, LEAT_TROUBLE_LATE, false);
+    expect_delay(NULL);
+    assert_int_equal(cJSON_GetArraySize(cJSON_GetObjectItem(view, "bad_links")), 0);
+    assert_int_equal(cJSON_GetArraySize(cJSON_GetObjectItem(view, "degraded_links")), 1);
+    expect("degraded_links", 0, "nodes", "[1,4]");
+    expect("degraded_links", 0, "late", "true");
+    expect("degraded_links", 0, "flapping", "false");
+    set_way(0, 100, LEAT_TROUBLE_FLAPPING, true);
+    set_way(2, 110, 0, false);
+    expect_delay(NULL);
+    set_way(2, 110, LEAT_TROUBLE_LIMITED, true); /* now every majority has a fault */
+    expect_delay("{\"commit_ns\":1100000,\"cause\":\"link\",\"nodes\":[1,4]}");
+}
+
 static void level_1_puts_every_log_on_the_founders(void **state)
 {
     (void)state;
@@ -501,6 +581,8 @@ int main(void)
         TEST(a_long_report_arrives_whole_and_expires),
         TEST(the_leader_reports_a_rebuild),
         TEST(leaders_come_from_recent_heartbeats),
+        TEST(a_slow_disk_delays_commits_only_if_they_need_it),
+        TEST(distance_is_no_cause_and_warnings_are_no_bad_links),
         TEST(level_1_puts_every_log_on_the_founders),
         cmocka_unit_test(a_new_status_touches_few_pages_although_the_heap_has_room),
     };

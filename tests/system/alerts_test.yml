@@ -30,6 +30,9 @@ tests:
       - {series: leat_disk_full_waits_total, values: 0x20}
       - {series: leat_disk_full, values: 0x20}
       - {series: leat_disk_stuck, values: 0x20}
+      - {series: leat_disk_slow, values: 0x20}
+      - {series: 'leat_cluster_degraded_links{cause="late"}', values: 0x20}
+      - {series: 'leat_cluster_slow_logs{cause="disk"}', values: 0x20}
       - {series: leat_log_stalled, values: 0x20}
       - {series: leat_log_blocked, values: 0x20}
       - {series: leat_cluster_behind_logs, values: 0x20}
@@ -66,6 +69,11 @@ tests:
       - {series: 'leat_cluster_bad_links{cause="slow"}', values: 1x20}
       - {series: 'leat_cluster_bad_links{cause="lossy"}', values: 1x20}
       - {series: 'leat_cluster_bad_links{cause="small_mtu"}', values: 1x20}
+      - {series: 'leat_cluster_degraded_links{cause="late"}', values: 1x20}
+      - {series: 'leat_cluster_degraded_links{cause="flapping"}', values: 1x20}
+      - {series: 'leat_cluster_degraded_links{cause="limited"}', values: 1x20}
+      - {series: 'leat_cluster_slow_logs{cause="disk"}', values: 3x20}
+      - {series: leat_disk_slow, values: 1x20}
       - {series: leat_cluster_crowded_logs, values: 1x20}
       - {series: leat_uncompacted_partitions, values: 1x20}
     promql_expr_test:
@@ -91,6 +99,11 @@ tests:
           - {labels: '{alertname="LeatLinkSlow"}', value: 1}
           - {labels: '{alertname="LeatLinkLossy"}', value: 1}
           - {labels: '{alertname="LeatLinkMtuSmall"}', value: 1}
+          - {labels: '{alertname="LeatLinkLate"}', value: 1}
+          - {labels: '{alertname="LeatLinkFlapping"}', value: 1}
+          - {labels: '{alertname="LeatLinkLimited"}', value: 1}
+          - {labels: '{alertname="LeatCommitsSlow"}', value: 1}
+          - {labels: '{alertname="LeatDiskSlowerThanOthers"}', value: 1}
           - {labels: '{alertname="LeatRackCrowded"}', value: 1}
           - {labels: '{alertname="LeatCompactionOverdue"}', value: 1}
   - name: services

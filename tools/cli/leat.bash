@@ -126,6 +126,7 @@ _leat() {
     'cert revoke') options='--serial' ;;
     'config init')
       options='--hosts --dir --net --interface --racks --mtu --cores --data-dir --metrics --no-encrypt' common='--json --help' ;;
+    health) options=--strict ;;
     doctor) options='--config --link --seconds --timeout' common='--json --help' ;;
     backup) options='--log --topic --database --service --verify --key-file --max-pause' ;;
     restore) options='--log --topic --database --service --run --until --replicas --arena --no-retention --key-file' ;;

@@ -29,6 +29,7 @@ static const struct metric node_metrics[] = {
     {"leat_draining", NULL, "draining", "1 while the node shuts down."},
     {"leat_disk_full", NULL, "disk_full", "1 if the disk has no space for the next segment of a log."},
     {"leat_disk_stuck", NULL, "disk_stuck", "1 if a write has been in flight for seconds."},
+    {"leat_disk_slow", NULL, "disk_slow", "1 if writes take much longer than on another node."},
     {"leat_clients", NULL, "clients", "Clients attached to the node's workers."},
     {"leat_worker_passes_total", NULL, "passes", "Passes of the workers' loops."},
     {"leat_worker_busy_passes_total", NULL, "busy_passes", "Passes that found work."},
@@ -308,6 +309,34 @@ static void put_bad_links(FILE *out, const cJSON *view)
     }
 }
 
+static void put_degraded_links(FILE *out, const cJSON *view)
+{
+    static const char *const causes[] = {"late", "flapping", "limited"};
+    leat_metric_family(out, "leat_cluster_degraded_links",
+                       "Links between two running nodes that have this warning.");
+    for (size_t i = 0; i < COUNT(causes); i++) {
+        const cJSON *link;
+        int count = 0;
+        cJSON_ArrayForEach(link, member(view, "degraded_links")) count +=
+            number(link, causes[i]) != 0;
+        put_sample(out, "leat_cluster_degraded_links", LABELS("cause", causes[i]), count);
+    }
+}
+
+static void put_slow_logs(FILE *out, const cJSON *view)
+{
+    static const char *const causes[] = {"disk", "link"};
+    leat_metric_family(out, "leat_cluster_slow_logs",
+                       "Logs whose commits are delayed, mostly by a bad disk or a bad link.");
+    for (size_t i = 0; i < COUNT(causes); i++) {
+        const cJSON *log;
+        int count = 0;
+        cJSON_ArrayForEach(log, member(view, "logs")) count +=
+            strcmp(text(member(log, "slow_commits"), "cause"), causes[i]) == 0;
+        put_sample(out, "leat_cluster_slow_logs", LABELS("cause", causes[i]), count);
+    }
+}
+
 static void put_cluster(FILE *out, const cJSON *view)
 {
     const cJSON *item;
@@ -319,6 +348,8 @@ static void put_cluster(FILE *out, const cJSON *view)
                           number(item, "client") != 0 ? "client" : text(item, "state")),
                    number(item, "up"));
     put_bad_links(out, view);
+    put_degraded_links(out, view);
+    put_slow_logs(out, view);
     int short_count = 0;
     int moving_count = 0;
     int behind_count = 0;

@@ -3,13 +3,14 @@
 """Real nodes route around a bad link, lead elsewhere, and name the cause. Rates are counted in the simulator
 (tests/sim/test_sick.py)."""
 import sys
+import time
 
 import folders  # noqa: F401
 import links
 from cluster import check, run_tests
 from members import Load, address, ask, conclude, healthy, lead, run, settings, until
 from test_encryption import start as start_encrypted
-from test_health import problems
+from test_health import problems, warnings
 from test_metrics import samples
 from test_metrics import start as start_with_metrics
 
@@ -119,6 +120,42 @@ def slow_port(cluster):
     sick_leader(cluster, "slow_links", lambda ip: links.limit_rate(ip, 10), links.lift_rate_limit)
 
 
+def flapping_link(cluster):
+    """The warning outlasts the outages, so that one check sees it."""
+    leader, hosts = start_with_metrics(cluster)
+    host, third = (node for node in cluster.nodes if node is not leader)
+    ends = sorted([host.id, leader.id])
+
+    def is_named_after_an_outage():
+        links.cut(cluster, ends)
+        time.sleep(0.7)  # the fault's length
+        links.mend()
+        time.sleep(1)
+        return ends in [row["nodes"] for row in warnings(third, "flapping-link")]
+    until(is_named_after_an_outage, "health to warn of the link")
+    check(b"flapping-link " in run(third, "health", "--strict", code=1).stdout, "--strict")
+    metrics = samples(hosts[third.id])
+    check(metrics['leat_cluster_degraded_links{cause="flapping"}'] == 1 and
+          metrics['leat_cluster_bad_links{cause="cut"}'] == 0, "the metrics")
+
+
+def limited_link(cluster):
+    leader = cluster.start()
+    healthy(leader)
+    host, third = (node for node in cluster.nodes if node is not leader)
+    load = Load([leader], rate=1000)
+    try:
+        links.send_singly()
+        links.drop(f"ip saddr {address(cluster, leader.id)} ip daddr {address(cluster, host.id)} "
+                   "limit rate over 300 kbytes/second")
+        until(lambda: sorted([host.id, leader.id]) in [row["nodes"] for row in warnings(third, "limited-link")],
+              "health to warn of the link")
+    finally:
+        links.drop_nothing()
+    load.stop()
+    conclude(cluster)
+
+
 TESTS = [
     ("a host appends over a cut link, which health names", cut_link, settings()),
     ("one direction is cut between nodes that encrypt", one_direction_with_encryption, settings()),
@@ -127,6 +164,8 @@ TESTS = [
     ("a leader with a lossy port hands over", lossy_port, settings(balance_after="60s") | QUICK),
     ("a leader behind a small MTU hands over", small_mtu, settings(balance_after="60s")),
     ("a leader with a slow port hands over", slow_port, settings(balance_after="60s")),
+    ("a flapping link is a warning", flapping_link, settings()),
+    ("a link with a rate limit is a warning", limited_link, settings()),
 ]
 
 if __name__ == "__main__":

@@ -7,20 +7,54 @@ import sys
 
 import folders  # noqa: F401
 from cluster import check, run_tests
-from members import ask, by_id, create, healthy, move, placement, refused, run, settings, until
+from members import Load, ask, by_id, create, healthy, move, placement, refused, run, settings, until
 from test_encryption import authority, cert, count, put, serials
 from test_encryption import start as start_encrypted
 from test_metrics import get, samples
 from test_metrics import start as start_with_metrics
+from test_setup import denied
 from test_txn import committed_but_undecided
+
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "chaos"))
+from faultcalls import FaultCalls  # noqa: E402
 
 
 def problems(node):
-    """The report's arrays that are not empty. The exit code must agree with them."""
+    """The report's arrays of problems that are not empty. The exit code must agree with them."""
     report = ask(node, "health", code=None)
-    found = {name: rows for name, rows in report.items() if name != "healthy" and rows}
+    found = {name: rows for name, rows in report.items() if name not in ("healthy", "warnings") and rows}
     check(report["healthy"] == (not found), f"the report contradicts itself: {report}")
     return found
+
+
+def warnings(node, word):
+    """Those of that name, from a check that finds no problem. Only --strict may fail because of them."""
+    report = ask(node, "health", code=None)
+    return [row for row in report["warnings"] if row["warning"] == word and report["healthy"]]
+
+
+def slow_disks(cluster):
+    calls = {node: FaultCalls(cluster.dir, node) for node in cluster.nodes}
+    for node in cluster.nodes:
+        node.enter = calls[node].environment + denied()
+    leader, hosts = start_with_metrics(cluster)
+    one, two = (node for node in cluster.nodes if node is not leader)
+    load = Load([leader], rate=100)
+    calls[one].set(refuse_share=995000)  # a write takes 200 ms on average
+    until(lambda: [one.id] in [row["nodes"] for row in warnings(leader, "slow-disk")], "the first disk")
+    calls[two].set(refuse_share=995000)
+    until(lambda: [row for row in warnings(leader, "slow-commits") if 1 in row["logs"] and row["cause"] == "disk" and
+                   row["nodes"] in ([one.id], [two.id]) and row["commit_ns"] > 50e6], "slow commits")
+    until(lambda: b"slow-disk " in (done := run(leader, "health", "--strict", code=None)).stdout and
+          done.returncode == 1 and b"healthy" not in done.stdout, "--strict to fail")
+    until(lambda: samples(hosts[one.id])["leat_disk_slow"] == 1, "the disk's metric")
+    until(lambda: samples(hosts[leader.id])['leat_cluster_slow_logs{cause="disk"}'] > 0, "the logs' metric")
+    until(lambda: f"slow-disk         warning: node {one.id}".encode() in
+          run(leader, "top", "--interval", "100ms").stdout, "top's warning")
+    for node in one, two:
+        calls[node].clear()
+    load.stop()
+    until(lambda: run(leader, "health", "--strict", code=None).returncode == 0, "the warnings to end")
 
 
 def racks_are_restored(cluster):
@@ -107,6 +141,7 @@ TESTS = [
     ("the spread over racks is restored after an outage", racks_are_restored,
      settings(5, racks="abcab", dead_after="1s", mirror_idle="200ms")),
     ("a pinned log stays in a crowded rack, and health reports it", pin_is_kept, settings(5, racks="abcab")),
+    ("slow disks and the commits that they delay are warnings", slow_disks, settings() | {"election": "[50ms, 100ms]"}),
     ("an undecided transaction blocks a log", undecided_transaction, settings()),
     ("a revocation or a CA that would end the quorum is refused", certificates_keep_the_quorum, settings()),
 ]

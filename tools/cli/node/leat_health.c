@@ -8,16 +8,19 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "base/layout/base_frame.h"
 #include "common/leat_view.h"
 #include "node/health_compaction.h"
+#include "node/health_warnings.h"
 #include "service/commands.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define LOOK_NS      100000000
 #define LOOKS_MAX    20u /* the nodes' reports are up to a second old */
+#define EARLIER_MAX  (LEAT_LOGS_MAX + LEAT_NODES_MAX * LEAT_NODES_MAX) /* logs and links */
 
 static const char help[] =
-    "usage: leat health [--json] [--socket PATH | --config FILE]\n"
+    "usage: leat health [--strict] [--json] [--socket PATH | --config FILE]\n"
     "\n"
     "Checks the whole cluster from the local node. Exits with 0 if every log takes appends and\n"
     "would survive the losses that its replicas and the racks allow. Exits with 3 if the node\n"
@@ -55,8 +58,21 @@ static const char help[] =
     "  incomplete        one of its topics is missing\n"
     "  unreadable        its state cannot be read\n"
     "\n"
+    "It also prints these warnings, which change the exit code only with --strict:\n"
+    "\n"
+    "  slow-disk         a node's writes take much longer than another node's\n"
+    "  late-link         a link's round trip has grown far beyond its best\n"
+    "  flapping-link     a link fails again and again\n"
+    "  limited-link      a link loses datagrams under load, as with a rate limit\n"
+    "  slow-commits      a bad disk or link delays the commits of these logs\n"
+    "  brief-link-fault  a link had a problem that ended during the check\n"
+    "  brief-stall       a stall ended during the check\n"
+    "\n"
+    "  --strict          exit with 1 after a warning too; use it before you stop a node\n"
+    "\n"
     "examples:\n"
     "  leat health\n"
+    "  leat health --strict\n"
     "  leat health --json\n";
 
 /* Each is an array of the JSON report. */
@@ -297,6 +313,7 @@ cJSON *cli_health_report(const cJSON *view)
     bool healthy = true;
     cJSON_ArrayForEach(item, report) healthy = healthy && cJSON_GetArraySize(item) == 0;
     cJSON_AddBoolToObject(report, "healthy", healthy);
+    cli_warnings_find(cJSON_AddArrayToObject(report, "warnings"), view, &nodes.checked);
     return report;
 }
 
@@ -309,6 +326,88 @@ static bool report_may_be_outdated(const cJSON *report)
     }
     return !cli_json_number(report, "healthy");
 }
+
+/* ---- earlier looks ---- */
+
+/* The link faults and stalls that earlier looks have found. */
+struct earlier {
+    size_t count;
+    size_t next; /* a search goes round from here: each look has its findings in the same order */
+    struct earlier_finding {
+        const struct problem *problem;
+        uint64_t key; /* the log, or the link's two ends */
+        cJSON *finding;
+        bool is_present; /* in the newest look */
+    } all[EARLIER_MAX];
+};
+
+/* The reports about such a node may be from the time when it was down. */
+static bool any_has_just_started(const cJSON *view, struct cli_ids ids)
+{
+    for (unsigned i = 0; i < ids.count; i++) {
+        const cJSON *node = cli_view_node(view, ids.ids[i]);
+        if (cli_json_number(node, "unreported") ||
+            (findings_of(node, "known_ns") &&
+             cli_json_number(node, "known_ns") < (uint64_t)LOOKS_MAX * LOOK_NS))
+            return true;
+    }
+    return false;
+}
+
+static void earlier_add(struct earlier *earlier, const struct problem *problem, const cJSON *view,
+                        const cJSON *finding, const cJSON **log_cursor)
+{
+    struct cli_ids nodes = cli_ids_of(finding, "nodes");
+    uint64_t key = cli_json_number(finding, "log");
+    if (problem->put_detail == put_link)
+        key = (uint64_t)nodes.ids[0] << 32 | nodes.ids[1];
+    else
+        nodes = cli_ids_of(cli_view_seek(view, key, log_cursor), "replicas");
+    for (size_t i = 0; i < earlier->count; i++) {
+        earlier->next = earlier->next + 1 < earlier->count ? earlier->next + 1 : 0;
+        struct earlier_finding *old = &earlier->all[earlier->next];
+        if (old->key == key && old->problem == problem) {
+            old->is_present = true;
+            return;
+        }
+    }
+    if (earlier->count < EARLIER_MAX && !any_has_just_started(view, nodes))
+        earlier->all[earlier->count++] =
+            (struct earlier_finding){problem, key, cJSON_Duplicate(finding, true), true};
+}
+
+static void earlier_take(struct earlier *earlier, const cJSON *view, const cJSON *report)
+{
+    for (size_t i = 0; i < earlier->count; i++)
+        earlier->all[i].is_present = false;
+    for (size_t i = 0; i < COUNT(problems); i++) {
+        const cJSON *finding, *log_cursor = NULL;
+        if (problems[i].put_detail != put_link && problems[i].put_detail != put_stalled)
+            continue;
+        cJSON_ArrayForEach(finding, findings_of(report, problems[i].field))
+            earlier_add(earlier, &problems[i], view, finding, &log_cursor);
+    }
+}
+
+/* What the last look no longer finds becomes a warning. */
+static void earlier_warn(const struct earlier *earlier, cJSON *warnings)
+{
+    for (size_t i = 0; i < earlier->count; i++) {
+        const struct earlier_finding *old = &earlier->all[i];
+        if (!old->is_present && old->problem->put_detail == put_link)
+            cli_warn_of_brief_link_fault(warnings, old->finding, old->problem->word);
+        else if (!old->is_present)
+            cli_warn_of_brief_stall(warnings, old->finding);
+    }
+}
+
+static void earlier_forget(struct earlier *earlier)
+{
+    while (earlier->count > 0)
+        cJSON_Delete(earlier->all[--earlier->count].finding);
+}
+
+/* ---- the command ---- */
 
 static void finding_put(const struct problem *problem, const cJSON *finding, FILE *out)
 {
@@ -348,46 +447,68 @@ void cli_health_finding_put(size_t kind, const cJSON *finding, FILE *out)
     finding_put(&problems[kind], finding, out);
 }
 
-static void report_print(const struct cli_common *common, const cJSON *view, const cJSON *report)
+/* The line "healthy:" comes last, so that it hides no warning. Scripts may look for its words. */
+static void report_print(const cJSON *view, const cJSON *report)
 {
     int node_count = cJSON_GetArraySize(cli_view_nodes(view));
-    if (common->json)
-        cli_put_json(cJSON_Duplicate(report, true));
-    else if (cli_json_number(report, "healthy"))
+    const cJSON *warning;
+    for (size_t i = 0; i < COUNT(problems); i++)
+        problem_print(report, &problems[i]);
+    cli_service_health_print(report);
+    cJSON_ArrayForEach(warning, findings_of(report, "warnings"))
+    {
+        printf("%-17s warning: %s\n", cli_json_string(warning, "warning"),
+               cli_json_string(warning, "text"));
+    }
+    if (cli_json_number(report, "healthy"))
         printf("healthy: %d node%s, %d logs\n", node_count, node_count == 1 ? "" : "s",
                cJSON_GetArraySize(cli_view_logs(view)));
-    for (size_t i = 0; i < COUNT(problems) && !common->json; i++)
-        problem_print(report, &problems[i]);
-    if (!common->json)
-        cli_service_health_print(report);
+}
+
+/* Completes the report of the last look, prints it, and returns the exit code. */
+static int report_finish(const struct cli_common *common, const cJSON *view, cJSON *report,
+                         bool is_strict)
+{
+    cli_compaction_health(common, view, report);
+    int exit_code = cli_service_health(common, view, report);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    if (is_strict && cJSON_GetArraySize(findings_of(report, "warnings")) > 0)
+        cJSON_ReplaceItemInObject(report, "healthy", cJSON_CreateFalse());
+    if (common->json)
+        cli_put_json(cJSON_Duplicate(report, true));
+    else
+        report_print(view, report);
+    return cli_json_number(report, "healthy") ? CLI_OK : CLI_FAILED;
 }
 
 int cli_health(int count, char **arguments)
 {
+    static struct earlier earlier;
     struct cli_common common = {.name = "health", .help = help};
-    int exit_code = cli_read(&common, NULL, 0, count, arguments);
+    bool is_strict = false, is_final = false;
+    const struct cli_option options[] = {{"strict", CLI_FLAG, &is_strict, NULL}};
+    int exit_code = cli_read(&common, options, COUNT(options), count, arguments);
     if (common.done)
         return exit_code;
     exit_code = cli_operands_at_most(&common, 0, "only options");
-    for (unsigned looks = 1; exit_code == CLI_OK; looks++) {
+    for (unsigned looks = 1; exit_code == CLI_OK && !is_final; looks++) {
         cJSON *view = NULL;
         exit_code = cli_view(&common, &view);
         if (exit_code != CLI_OK)
             break;
         cJSON *report = cli_health_report(view);
-        bool is_final = looks == LOOKS_MAX || cli_interrupted || !report_may_be_outdated(report);
-        if (is_final)
-            cli_compaction_health(&common, view, report);
-        if (is_final)
-            exit_code = cli_service_health(&common, view, report);
-        bool healthy = cli_json_number(report, "healthy") != 0;
-        if (is_final && exit_code == CLI_OK)
-            report_print(&common, view, report);
+        is_final = looks == LOOKS_MAX || cli_interrupted || !report_may_be_outdated(report);
+        earlier_take(&earlier, view, report);
+        if (is_final) {
+            earlier_warn(&earlier, findings_of(report, "warnings"));
+            exit_code = report_finish(&common, view, report, is_strict);
+        } else {
+            nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
+        }
         cJSON_Delete(report);
         cJSON_Delete(view);
-        if (is_final && exit_code == CLI_OK)
-            return healthy ? CLI_OK : CLI_FAILED;
-        nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
     }
+    earlier_forget(&earlier);
     return exit_code;
 }

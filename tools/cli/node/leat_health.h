@@ -9,7 +9,8 @@
 
 #include "common/leat_cli.h"
 
-/* Judges a cluster view, and asks the node nothing. The caller deletes the report. */
+/* Judges a cluster view, and asks the node nothing. The caller deletes the report. Its array
+ * "warnings" is as in health_warnings.h. */
 cJSON *cli_health_report(const cJSON *view);
 /* The report's array for one kind of problem. Kinds count from 0. NULL: there is no such kind. */
 const cJSON *cli_health_findings(const cJSON *report, size_t kind, const char **ret_word);

@@ -106,6 +106,8 @@ static void ls_put_notes(const cJSON *view, const cJSON *node)
         printf("  disk full");
     if (cli_json_number(node, "disk_stuck"))
         printf("  disk stuck");
+    else if (cli_json_number(node, "disk_slow"))
+        printf("  disk slow");
     if (cli_view_node(view, cli_json_number(node, "replaces")))
         printf("  replaces %" PRIu64, cli_json_number(node, "replaces"));
     const cJSON *old = cJSON_GetObjectItemCaseSensitive(node, "old_client");

@@ -120,6 +120,18 @@ static void problems_add(cJSON *root, struct top_table *table, const cJSON *repo
     }
 }
 
+static void warnings_add(cJSON *root, const cJSON *report)
+{
+    cJSON *array = cJSON_AddArrayToObject(root, "warnings");
+    const cJSON *found;
+    cJSON_ArrayForEach(found, cJSON_GetObjectItemCaseSensitive(report, "warnings"))
+    {
+        cJSON *warning = element_add(array);
+        cJSON_AddStringToObject(warning, "warning", cli_json_string(found, "warning"));
+        text_add(warning, "text", cli_json_string(found, "text"));
+    }
+}
+
 /* ---- nodes, each with the link to it ---- */
 
 static const char *node_state(const cJSON *node)
@@ -240,6 +252,7 @@ cJSON *top_snapshot(struct top_model *model, const cJSON *view, const cJSON *sta
     cli_add_number(root, "interval_ns", model->interval_ns);
     figures_add(cJSON_AddObjectToObject(root, "total"), &model->total, &model->reader_lag);
     problems_add(root, &model->table, report);
+    warnings_add(root, report);
     cJSON *nodes = cJSON_AddArrayToObject(root, "nodes");
     cJSON_ArrayForEach(node, cli_view_nodes(view)) node_add(nodes, node, status, model->peers);
     rows_add(root, &model->table);

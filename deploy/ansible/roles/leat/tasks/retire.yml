@@ -8,7 +8,7 @@
         argv: [leat, node, wait, --timeout, "{{ leat_move_timeout }}"]
       changed_when: false
     - name: Check the cluster
-      ansible.builtin.import_tasks: healthy.yml
+      ansible.builtin.import_tasks: before_stop.yml
 
 # The node still runs, so it can hand over a log's only replica.
 - name: Remove the node from the cluster
