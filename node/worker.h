@@ -42,6 +42,7 @@ struct node_parked {
     bool awaits_catalogue;        /* first (CN3) */
     _Atomic uint32_t wanted_log;  /* for the lifecycle thread; 0: none */
     _Atomic uint32_t led_log;     /* the same, once its leader is known to serve a stand-in */
+    atomic_bool is_held_up;       /* the disk holds up a creation or deletion of this worker */
     _Atomic uint32_t refused_log; /* from it: there is no room for that one */
 };
 
@@ -66,7 +67,8 @@ struct node_worker {
     struct node_command *creations[NODE_LIFE_COMMANDS]; /* logs that storage makes; NULL: free */
     struct node_command *deletion;                      /* a log on disk that ends */
     struct node_command *cache_deletion; /* a tail cache that ends; it never waits for the disk */
-    uint64_t cache_request; /* the highest request number of a deleted tail cache (TC6) */
+    uint64_t files_since_ns; /* since then a command waits, and no creation or deletion has ended */
+    uint64_t cache_request;  /* the highest request number of a deleted tail cache (TC6) */
     struct node_trace trace;
     struct leat_core_effects effects; /* of the log that is being gone over */
     struct node_commands commands[NODE_COMMAND_QUEUES];

@@ -23,6 +23,11 @@ void verdict_renew(struct node_env *env)
                   (disk->slow.is_bad ? LEAT_FITNESS_DISK_SLOW : 0u);
 }
 
+bool verdict_holds_up(const struct node_env *env, uint64_t *since_ns, bool waits)
+{
+    return leat_has_lasted(since_ns, waits, env->now_ns, HANGS_NS) || (waits && env->disk.hangs);
+}
+
 static void verdict_rate(struct node_env *env, uint32_t others_us)
 {
     static _Thread_local struct logger_rate rate;

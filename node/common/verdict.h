@@ -28,5 +28,9 @@ struct node_verdict {
 void verdict_renew(struct node_env *env);
 /* Once in a tick of the monitor. `others_us`: the shortest write of another node; 0: not known. */
 void verdict_take_writes(struct node_env *env, uint32_t others_us);
+/* For what waits for the disk without a write in flight: a new file, space or a truncation. True:
+ * it `waits`, and the disk hangs or has kept it waiting for as long. `*since_ns` is 0 after
+ * progress. */
+bool verdict_holds_up(const struct node_env *env, uint64_t *since_ns, bool waits);
 
 #endif

@@ -235,7 +235,6 @@ void slot_start(struct node_lifecycle *life, struct life_slot *slot)
     running->has_command = true;
     life->busy_slots[worker]++;
     slot->busy = true;
-    slot->began_ns = leat_clock_monotonic_ns();
     while (
         !node_commands_push(&life->workers[worker]->commands[NODE_QUEUE_LIFECYCLE], &slot->command))
         life_pause();

@@ -44,7 +44,6 @@ struct life_slot {
     struct leat_placement_row founding;
     struct leat_history history;
     bool busy;
-    uint64_t began_ns;
     bool is_aside;             /* it creates a replica that is not in `running` (TC9) */
     struct life_running aside; /* that replica's entry */
 };

@@ -11,8 +11,6 @@
 #include "base/assert.h"
 #include "lifecycle_private.h"
 
-#define HELD_UP_NS 1000000000u /* a command that takes so long waits for the disk */
-
 /* ---- a replica that runs ---- */
 
 /* The worker refuses the cache until the replica's clients have left. */
@@ -121,28 +119,24 @@ bool life_aside_is_ready(const struct node_lifecycle *life, uint32_t log_id)
 
 /* True: the log has no copy here, and the disk holds up its replica. */
 static bool life_makes_way(struct node_lifecycle *life, const struct leat_catalogue_row *row,
-                           uint32_t worker)
+                           uint32_t worker, bool is_held_up)
 {
     bool has_entry = running_find(life, row->log_id) != UINT32_MAX;
-    bool is_held_up = life->creating.failed[row->log_id % NODE_LOGS_MAX];
     /* Another cache would keep a replica whose files are made from ever beginning. */
     if (life_aside_is_ready(life, row->log_id) ||
         !life_has_room(life, leat_row_memory_bytes(row) * (has_entry ? 1 : 2)))
         return false;
-    for (unsigned i = 0; i < NODE_LIFE_COMMANDS; i++) {
+    for (unsigned i = 0; i < NODE_LIFE_COMMANDS && is_held_up; i++) {
         struct life_slot *slot = &life->slots[worker][i];
         struct node_command *command = &slot->command;
-        if (!slot->busy || leat_clock_monotonic_ns() - slot->began_ns < HELD_UP_NS)
-            continue;
-        is_held_up = true;
-        if (command->log_id == row->log_id && command->kind == NODE_COMMAND_LOG_CREATE &&
-            !log_is_cache(command->log) &&
+        if (slot->busy && command->log_id == row->log_id &&
+            command->kind == NODE_COMMAND_LOG_CREATE && !log_is_cache(command->log) &&
             !atomic_exchange(&command->log->stand_in.is_claimed, true)) {
             life_set_aside(life, slot);
             return true;
         }
     }
-    return is_held_up && !has_entry;
+    return (is_held_up || life->creating.failed[row->log_id % NODE_LOGS_MAX]) && !has_entry;
 }
 
 static void life_serve_waiters(struct node_lifecycle *life, uint32_t worker)
@@ -152,7 +146,9 @@ static void life_serve_waiters(struct node_lifecycle *life, uint32_t worker)
         uint32_t log_id = atomic_load_explicit(&parked->led_log, memory_order_relaxed);
         const struct leat_catalogue_row *row = log_id != 0 ? row_of_replica(life, log_id) : NULL;
         if (!row || !slot_free(life, worker) || !life_has_place(life, worker) ||
-            life_waits(life, &life->creating, log_id) || !life_makes_way(life, row, worker))
+            life_waits(life, &life->creating, log_id) ||
+            !life_makes_way(life, row, worker,
+                            atomic_load_explicit(&parked->is_held_up, memory_order_relaxed)))
             continue;
         life->has_interims = true;
         life_create_log(life, row, LIFE_INTERIM);

@@ -94,6 +94,7 @@ void life_created(struct node_worker *worker, const struct leat_storage_event *e
     LEAT_ASSERT(place < NODE_LIFE_COMMANDS);
     struct node_command *command = worker->creations[place];
     worker->creations[place] = NULL;
+    worker->files_since_ns = 0;
     command->error = (int32_t)event->result;
     if (event->result == LEAT_OK && atomic_exchange(&command->log->stand_in.is_claimed, true))
         command->log->stand_in.genesis_end = event->sequence; /* TC9 */
@@ -201,5 +202,6 @@ void life_deleted(struct node_worker *worker, uint32_t index)
 {
     LEAT_ASSERT(worker->deletion && worker->deletion->log->index == index);
     worker->deletion_asked = false;
+    worker->files_since_ns = 0;
     life_end_deletion(&worker->deletion);
 }

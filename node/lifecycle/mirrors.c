@@ -110,6 +110,14 @@ static int catalogue_verdict(struct node_worker *worker, struct node_command *co
     return NODE_COMMAND_LATER;
 }
 
+static bool disk_holds_up_files(struct node_worker *worker)
+{
+    bool waits = worker->deletion != NULL;
+    for (unsigned i = 0; i < NODE_LIFE_COMMANDS; i++)
+        waits |= worker->creations[i] != NULL;
+    return verdict_holds_up(&worker->env, &worker->files_since_ns, waits);
+}
+
 /* NODE_COMMAND_LATER: it stays parked. */
 static int parked_verdict(struct node_wait *wait, int reason)
 {
@@ -139,6 +147,7 @@ static int parked_verdict(struct node_wait *wait, int reason)
             worker->env.config->node_id, command->log_id);
     if (mirrors_judge(worker, command) == LEAT_ENOLOG)
         return LEAT_ENOLOG;
+    atomic_store_explicit(&parked->is_held_up, disk_holds_up_files(worker), memory_order_relaxed);
     if (!log && atomic_load_explicit(&parked->led_log, memory_order_relaxed) == 0 &&
         mirrors_hear_leader(worker, command->log_id, LEAT_FEATURE_LEVEL_STAND_INS))
         atomic_store_explicit(&parked->led_log, command->log_id, memory_order_relaxed);

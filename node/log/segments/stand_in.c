@@ -3,9 +3,8 @@
  * See stand_in.h.
  */
 #include "logs.h"
+#include "replication/estimate.h"
 #include "storage/blocks.h"
-
-#define STILL_NS 500000000u
 
 /* Only the disk ends each of these. */
 static bool replica_awaits_disk(const struct leat_core *core)
@@ -41,14 +40,6 @@ static bool copy_is_used(const struct node_log *log)
                           log->env->now_ns, log->env->config);
 }
 
-/* True: `holds` was true at every call for that long. */
-static bool has_lasted(struct node_log *log, bool holds, uint64_t duration_ns)
-{
-    uint64_t *since_ns = &log->stand_in.since_ns;
-    *since_ns = !holds ? 0 : *since_ns != 0 ? *since_ns : log->env->now_ns;
-    return holds && log->env->now_ns - *since_ns >= duration_ns;
-}
-
 /* TC11: it took the place of a cache without catching up, because it is new or its vote was needed.
  */
 static bool replica_is_outrun(const struct node_log *log)
@@ -61,12 +52,13 @@ static bool replica_is_outrun(const struct node_log *log)
 static bool replica_needs_cache(struct node_log *log)
 {
     struct log_stand_in *state = &log->stand_in;
-    if (state->memory_pos != log->core.memory_pos || state->durable_pos != log->core.durable_pos)
-        state->since_ns = 0;
+    bool is_still =
+        state->memory_pos == log->core.memory_pos && state->durable_pos == log->core.durable_pos;
     state->memory_pos = log->core.memory_pos;
     state->durable_pos = log->core.durable_pos;
     bool is_left_behind = replica_is_left_behind(log);
-    bool is_held_up = has_lasted(log, is_left_behind && replica_awaits_disk(&log->core), STILL_NS);
+    bool is_held_up = verdict_holds_up(
+        log->env, &state->since_ns, is_still && is_left_behind && replica_awaits_disk(&log->core));
     return (is_held_up || (is_left_behind && replica_is_outrun(log))) && !log->env->draining &&
            (state->is_wanted || copy_is_used(log));
 }
@@ -84,7 +76,8 @@ static bool replica_keeps_cache(struct node_log *log)
 {
     struct node_log *cache = log->stand_in.cache;
     bool is_served = copy_hears_leader(&cache->core) && cache->core.reconciled;
-    if (has_lasted(cache, !is_served, STILL_NS + log->env->config->election_max_ns) ||
+    if (leat_has_lasted(&cache->stand_in.since_ns, !is_served, log->env->now_ns,
+                        LEAT_WHILE_NS / 2 + log->env->config->election_max_ns) ||
         !(copy_is_used(cache) || stand_in_is_behind(cache)))
         return false;
     if (!is_served)
