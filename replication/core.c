@@ -257,7 +257,7 @@ __attribute__((always_inline)) inline void leat_core_step(struct leat_core *core
         follower_cut_settled(core, input->sequence);
         break;
     case LEAT_INPUT_TRANSFER:
-        leader_transfer(core, input->peer);
+        leader_transfer(core, input->peer, input->sequence);
         break;
     case LEAT_INPUT_AMNESIA_ACCEPT:
         core->amnesia_changed = core->amnesia_changed || core->amnesiac;

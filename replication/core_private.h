@@ -147,7 +147,7 @@ void leader_tick(struct leat_core *core);
 uint64_t leader_deadline_ns(const struct leat_core *core);
 bool leader_rests(const struct leat_core *core);
 void leader_advance(struct leat_core *core);
-void leader_transfer(struct leat_core *core, uint8_t peer);
+void leader_transfer(struct leat_core *core, uint8_t peer, uint64_t more_ns);
 void leader_emit(struct leat_core *core, struct leat_core_effects *effects);
 
 #endif

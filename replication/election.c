@@ -309,6 +309,9 @@ static void election_reply(struct leat_core *core, const struct leat_message *re
 
 static void election_pre_vote_request(struct leat_core *core, const struct leat_message *request)
 {
+    const struct leat_core_peer *peer = &core->peers[request->from];
+    if (peer->owes_vote_reply && peer->vote_reply_after != 0)
+        return; /* EL2: an answer would take the place of the vote that this peer is owed */
     bool granted = request->term > core->term && !election_is_sticky(core, request) &&
                    !election_is_writing(core) && election_log_is_up_to_date(core, request);
     election_reply(core, request, granted, 0);

@@ -177,7 +177,7 @@ void leader_reconcile_request(struct leat_core *core, const struct leat_message 
     peer->reconcile_request = message->request;
 }
 
-void leader_transfer(struct leat_core *core, uint8_t to)
+void leader_transfer(struct leat_core *core, uint8_t to, uint64_t more_ns)
 {
     if (core->role != LEAT_LEADER || to >= LEAT_NODES_MAX || !(core->voters.mask >> to & 1) ||
         to == core->config.self || core->peers[to].misnamed ||
@@ -185,7 +185,7 @@ void leader_transfer(struct leat_core *core, uint8_t to)
         return;
     core->transfer_to = to;
     core->transfer_sent_ns = 0;
-    core->transfer_deadline_ns = core->now_ns + core->config.election_max_ns;
+    core->transfer_deadline_ns = core->now_ns + core->config.election_max_ns + more_ns;
     core->counters.transfers++;
 }
 
@@ -232,7 +232,7 @@ static void leader_leave(struct leat_core *core)
         return;
     }
     core->leaving = true;
-    leader_transfer(core, (uint8_t)best);
+    leader_transfer(core, (uint8_t)best, 0);
 }
 
 void leader_tick(struct leat_core *core)

@@ -2,7 +2,7 @@
  *
  * The one verdict on a worker's disk (docs/internals/fitness.md). Heartbeats, USAGE and FITNESS
  * messages repeat it, and nothing else judges a disk's speed. Worker's thread.
- * Tests: tests/node/test_verdict.c.
+ * Tests: tests/sim/test_sick.py, tests/system/storage/test_sick_host.py.
  */
 #ifndef LEAT_NODE_VERDICT_H
 #define LEAT_NODE_VERDICT_H

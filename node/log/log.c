@@ -464,7 +464,14 @@ bool log_has_no_space(const struct node_log *log)
 void log_transfer(struct node_log *log, int member)
 {
     LEAT_ASSERT(member >= 0 && member < (int)LEAT_NODES_MAX);
-    struct leat_core_input input = {
-        .kind = LEAT_INPUT_TRANSFER, .peer = (uint8_t)member, .now_ns = log->env->now_ns};
+    /* The successor acknowledges the last bytes, is told to campaign, and asks for this vote. */
+    uint64_t way_ns =
+        log->peers->node_ids[member] == 0
+            ? 0
+            : monitor_wait_ns(monitor_way(log->peers, log->env->self, (unsigned)member));
+    struct leat_core_input input = {.kind = LEAT_INPUT_TRANSFER,
+                                    .peer = (uint8_t)member,
+                                    .now_ns = log->env->now_ns,
+                                    .sequence = 2 * way_ns};
     leat_core_step(&log->core, &input);
 }

@@ -85,6 +85,13 @@ static inline void monitor_hear_heartbeat(struct monitor_peer *monitor, uint64_t
     monitor->heartbeat_ns = now_ns;
 }
 
+/* For timers: how long to wait for what is estimated. Nobody waits for what has no way. */
+static inline uint64_t monitor_wait_ns(struct leat_estimate estimate)
+{
+    uint64_t time_ns = leat_estimate_is_never(estimate) ? 0 : estimate.least_us * UINT64_C(1000);
+    return time_ns < LEAT_WHILE_NS ? time_ns : LEAT_WHILE_NS;
+}
+
 /* monitor.c */
 uint64_t monitor_tick_ns(const struct peer_table *peers);
 /* Due at monitor.due_ns. */

@@ -2,6 +2,7 @@
  *
  * What the link layer sends by itself. See transport.h.
  */
+#include "base/compare.h"
 #include "transport.h"
 
 #include <string.h>
@@ -159,10 +160,13 @@ uint64_t transport_majority_rtt_ns(const struct peer_table *peers)
         const struct node_link *link = &peer->links[peers_worker_of(peer, peers->env->number)];
         if (!link->known || !link->layer || peer->is_client || !peers_is_live(peers, peer))
             continue;
+        /* The link layer's minimum learns late that a path has become longer. */
+        uint64_t trip_ns =
+            larger(link->layer->window.rtt.min_ns, monitor_wait_ns(peer->monitor.way));
         unsigned at = count++;
-        for (; at > 1 && sorted[at - 1] > link->layer->window.rtt.min_ns; at--)
+        for (; at > 1 && sorted[at - 1] > trip_ns; at--)
             sorted[at] = sorted[at - 1];
-        sorted[at] = link->layer->window.rtt.min_ns;
+        sorted[at] = trip_ns;
     }
     return sorted[peers->cluster_size / 2 < count ? peers->cluster_size / 2 : count - 1];
 }

@@ -3,7 +3,7 @@
  * Every handover that no operator has asked for. A drained leader, or one for which fitness.h knows
  * a better voter, hands over all of its logs at once. Other leaders go where the placement prefers
  * them, one log a second. Worker's thread.
- * Tests: tests/node/test_balance.c, tests/sim/test_cures.py,
+ * Tests: tests/sim/test_sick.py, tests/sim/test_cures.py,
  * tests/system/changes/test_placement.py.
  */
 #include "base/compare.h"
@@ -60,6 +60,14 @@ static uint64_t balance_as_good(const struct node_log *log, uint64_t members,
     return members;
 }
 
+/* Those of `members` that would not serve the hosts worse than this leader does. */
+static uint64_t balance_harmless(const struct node_log *log, uint64_t members, struct fitness own)
+{
+    struct leat_estimate hosts = fitness_for_hosts(log, log->env->self, own.commit);
+    hosts.most_us = hosts.least_us; /* a troubled leader's upper bound would excuse any successor */
+    return balance_as_good(log, members, hosts);
+}
+
 /* The fittest of them, and among those the nearest to the hosts that append. */
 static uint64_t balance_best(const struct node_log *log, uint64_t members)
 {
@@ -85,9 +93,7 @@ static uint64_t balance_better(const struct node_log *log, struct fitness own)
             leat_estimate_is_better(other.commit, own.commit, noise_us))
             better |= leat_member_bit(member);
     }
-    struct leat_estimate hosts = fitness_for_hosts(log, log->env->self, own.commit);
-    hosts.most_us = hosts.least_us; /* a troubled leader's upper bound would excuse any successor */
-    return balance_best(log, balance_as_good(log, better, hosts));
+    return balance_best(log, balance_harmless(log, better, own));
 }
 
 /* FT9: a transfer needs the successor to have every byte, which a bad link may never achieve. So
@@ -126,18 +132,22 @@ static bool balance_unfit(struct node_log *log)
 
 /* CM9: the others commit without this leader's disk, and its arena will fill. Where they cannot
  * commit, an election would only wait too (ADR 0102). */
-static bool balance_disk_blocks(const struct node_log *log, struct leat_estimate commit)
+static bool balance_disk_blocks(const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    const struct node_verdict *disk = &log->env->disk;
     uint64_t unwritten_bytes = core->memory_pos - core->durable_pos;
     if (unwritten_bytes > log->arena.arena_bytes / 2 &&
         core->commit_d - core->durable_pos > unwritten_bytes / 2)
         return true;
-    if (disk->lacks_space && leat_storage_lacks_space(log->env->storage, log->index))
-        return true;
+    return log->env->disk.lacks_space && leat_storage_lacks_space(log->env->storage, log->index);
+}
+
+static bool balance_disk_hangs(const struct node_log *log, struct fitness own)
+{
+    const struct node_verdict *disk = &log->env->disk;
     return disk->hangs && (disk->flags & LEAT_FITNESS_DISK_SLOW) &&
-           disk->write_us / LEAT_FITNESS_TIMES > commit.least_us;
+           disk->write_us / LEAT_FITNESS_TIMES > own.commit.least_us &&
+           !fitness_serves_itself(log, log->env->self);
 }
 
 /* Such a fault has lasted already, and cannot wait for the next survey. */
@@ -148,7 +158,8 @@ __attribute__((noinline)) void balance_for_disk(struct node_log *log)
     if (core->commit_d <= core->durable_pos || !leat_core_may_append(core))
         return;
     struct fitness own = fitness_of(log, log->env->self);
-    if (!balance_disk_blocks(log, own.commit))
+    bool blocks = balance_disk_blocks(log);
+    if (!blocks && !balance_disk_hangs(log, own))
         return;
     uint64_t ahead = 0;
     for (uint64_t left = balance_successors(log); left != 0;) {
@@ -156,6 +167,8 @@ __attribute__((noinline)) void balance_for_disk(struct node_log *log)
         if (core->peers[member].durable_pos > core->durable_pos)
             ahead |= leat_member_bit(member);
     }
+    if (!blocks)
+        ahead = balance_harmless(log, ahead, own);
     if (ahead == 0)
         return;
     logger_limited(log->env->out, &rate, log->env->now_ns, LEAT_LOG_WARNING,
@@ -179,11 +192,10 @@ static int balance_wanted(struct node_log *log)
     if (other.commit.is_troubled || other.rank > own.rank)
         return -1;
     bool is_placed = peers_node_id(log->peers, (uint8_t)target) == log->group.placement.leader_id;
-    return other.rank < own.rank ||
-                   (is_placed && leat_estimate_is_as_good(other.commit, own.commit,
-                                                          monitor_noise_us(log->peers)))
-               ? target
-               : -1;
+    bool is_as_good =
+        leat_estimate_is_as_good(other.commit, own.commit, monitor_noise_us(log->peers)) &&
+        balance_harmless(log, leat_member_bit((unsigned)target), own) != 0;
+    return other.rank < own.rank || (is_placed && is_as_good) ? target : -1;
 }
 
 static void balance_spread(struct node_log *log, enum fitness_rank own)

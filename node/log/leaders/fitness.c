@@ -2,7 +2,7 @@
  *
  * One measure of who should lead a log (docs/internals/fitness.md): the operator's ranks, and the
  * estimate of a commit under each voter. Handovers, the balancer and elections all use it.
- * Worker's thread. Tests: tests/node/test_balance.c, tests/sim/test_cures.py.
+ * Worker's thread. Tests: tests/sim/test_sick.py, tests/sim/test_cures.py.
  */
 #include "fitness.h"
 
@@ -58,7 +58,8 @@ struct fitness fitness_of(const struct node_log *log, unsigned member)
         proven += !write.is_troubled && write.least_us != 0;
     }
     struct fitness fitness = {fitness_rank(log, member), leat_estimate_commit(votes, count)};
-    if (write_of(log, member).is_troubled && proven >= leat_quorum_size(count))
+    if (write_of(log, member).is_troubled && proven >= leat_quorum_size(count) &&
+        !fitness_serves_itself(log, member))
         fitness.commit.is_troubled = true;
     return fitness;
 }
@@ -156,10 +157,9 @@ __attribute__((noinline)) void fitness_defer_campaign(struct node_log *log)
     bool defers = false;
     while (others != 0 && !defers) {
         unsigned member = leat_member_take(&others);
-        uint64_t way_ns = monitor_way(log->peers, log->env->self, member).least_us * UINT64_C(1000);
+        uint64_t way_ns = monitor_wait_ns(monitor_way(log->peers, log->env->self, member));
         defers = now_ns - led_ns <
-                     DEFERRED_TIMEOUTS * (config->election_max_ns + least(way_ns, LEAT_WHILE_NS)) +
-                         config->patience_ns &&
+                     DEFERRED_TIMEOUTS * (config->election_max_ns + way_ns) + config->patience_ns &&
                  fitness_is_better(log, fitness_of(log, member), own);
     }
     if (!defers)

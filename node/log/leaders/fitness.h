@@ -21,6 +21,14 @@ struct fitness {
     struct leat_estimate commit;
 };
 
+/* FT14. This leader's host is the only one that appends. Any other leader would cost it a further
+ * round trip, so a bad disk alone is no reason to hand over until the arena fills. */
+static inline bool fitness_serves_itself(const struct node_log *log, unsigned member)
+{
+    return member == log->env->self && log->core.role == LEAT_LEADER &&
+           log->leading.hosts == leat_member_bit(member);
+}
+
 enum fitness_rank fitness_rank(const struct node_log *log, unsigned member);
 struct fitness fitness_of(const struct node_log *log, unsigned member);
 bool fitness_is_better(const struct node_log *log, struct fitness other, struct fitness present);

@@ -131,7 +131,7 @@ enum leat_input_kind {
     LEAT_INPUT_PERSISTED,      /* write `sequence` and all before it are durable */
     LEAT_INPUT_VOTE_PERSISTED, /* vote record `sequence` is durable */
     LEAT_INPUT_CUT_SETTLED,    /* cut epoch `sequence`: nothing covers the range any more */
-    LEAT_INPUT_TRANSFER,       /* hand leadership to `peer` */
+    LEAT_INPUT_TRANSFER,       /* hand leadership to `peer`; `sequence`: ns beyond the usual wait */
     LEAT_INPUT_AMNESIA_ACCEPT, /* the operator accepts that replicated appends may be lost */
     LEAT_INPUT_DAMAGE_ACCEPT,  /* and that what this replica had, and has no more, may be */
     LEAT_INPUT_BASE,           /* the log was trimmed: `position` is the lowest held */

@@ -14,8 +14,8 @@
 #define LEAT_ESTIMATE_NEVER   UINT32_MAX       /* there is no way */
 #define LEAT_ESTIMATE_UNKNOWN (UINT32_MAX - 1) /* as an upper bound; also the longest time */
 
-#define LEAT_WHILE_NS UINT64_C(1000000000) /* for which a remedy must have been the better choice  \
-                                            */
+/* For so long a remedy must have been the better choice. */
+#define LEAT_WHILE_NS UINT64_C(1000000000)
 
 /* Measurements scatter, above all on a busy host. So a time is known only between two bounds. */
 struct leat_estimate {

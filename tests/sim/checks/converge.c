@@ -292,12 +292,13 @@ void check_stuck_begin(unsigned node)
         stuck_pos[id] = check_replicas[node][id].memory_pos;
 }
 
-/* It leads no log that it had to write. */
+/* It leads no log that it had to write, unless only its own host appends to that (FT14). */
 void check_stuck_end(unsigned node)
 {
     for (uint32_t id = 0; id < LEDGER_LOGS_MAX; id++) {
         const struct replica *replica = &check_replicas[node][id];
-        if (replica->log && replica->role == LEAT_LEADER && replica->durable_pos < stuck_pos[id])
+        if (replica->log && replica->role == LEAT_LEADER && replica->durable_pos < stuck_pos[id] &&
+            replica->log->leading.hosts != leat_member_bit(replica->log->env->self))
             world_fail("L4", "node %u leads log %u, and its disk is stuck; the others are well",
                        node + 1, id);
     }

@@ -17,6 +17,9 @@
 
 #define SETTLE_NS   (4 * SIM_S) /* for every link's first train, and the balancer */
 #define LEFT_OUT_NS (5 * SIM_S)
+/* Fewer batches would let chance decide the comparison, so a slow run is counted for longer. */
+#define COUNTED_BATCHES 400u
+#define COUNTED_NS_MAX  (12 * SIM_S)
 
 enum { CURES_ON, CURES_OFF, CURES_DEAD_REMOTE, CURES_DEAD_LOCAL };
 
@@ -107,10 +110,12 @@ static uint64_t counted_ns(const struct drawn_sickness *sickness)
 
 static void count_and_print(const struct drawn_sickness *sickness, unsigned first, unsigned host)
 {
-    uint64_t span_ns = counted_ns(sickness);
+    uint64_t step_ns = counted_ns(sickness), span_ns = 0, appends = 0;
     (void)sick_run_for(100 * SIM_MS, draw.in_flight, 100 * SIM_US);
     sick_load.time_count = 0;
-    uint64_t appends = sick_run_for(span_ns, draw.in_flight, 100 * SIM_US);
+    for (; span_ns < COUNTED_NS_MAX && appends < COUNTED_BATCHES * draw.in_flight;
+         span_ns += step_ns)
+        appends += sick_run_for(step_ns, draw.in_flight, 100 * SIM_US);
     qsort(sick_load.times_us, sick_load.time_count, sizeof(sick_load.times_us[0]), time_order);
     printf("cures: {\"rate\": %" PRIu64 ", \"median_us\": %u, \"changes\": %" PRIu64
            ", \"first_leader\": %u, \"leader\": %d, \"host\": %u, \"rack_timers\": %" PRIu64
