@@ -52,7 +52,7 @@ man_pages = {
   'leat_watch.3': ['events'],
   'leat_server.3': ['server_open', 'server_close', 'server_next', 'server_act', 'server_ask', 'server_feed'],
   'leat_caller.3': ['caller_open', 'caller_close', 'caller_call', 'caller_offer', 'caller_claim', 'caller_poll',
-    'caller_submit'],
+    'caller_submit', 'caller_fd', 'caller_add', 'caller_poll_sessions'],
   'leat_output.3': ['output_decode'],
   'leat_service.3': ['host_open', 'host_close', 'host_step', 'host_fd', 'host_is_due', 'host_is_idle', 'service_open',
     'service_prepare', 'service_cancel', 'service_close', 'service_append', 'service_read', 'service_mark',

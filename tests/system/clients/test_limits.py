@@ -232,7 +232,7 @@ sys.exit(run_tests([
      {"count": 1, "segment": "32MiB", "arena": "128MiB", "window": "32MiB",
       "largest_entry": "8MiB"}),
     ("the library's limits", library_limits, {"count": 1, **SMALL}),
-    ("a full node answers, and refuses with the reason", a_full_node, {"count": 1}),
+    ("a full node answers, and refuses with the reason", a_full_node, {"count": 1, "window": "4MiB"}),
     ("a log's settings", log_settings, {"count": 1}),
     ("ranges of options", option_ranges, {"count": 1, **SMALL}),
     ("resuming below the start fails", resuming_below_the_start, {"count": 1, **SMALL}),
