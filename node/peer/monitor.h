@@ -55,6 +55,8 @@ struct monitor_peer {
     uint32_t layer_sent, layer_lost;
     struct leat_link_health health;
     struct leat_link_meter meter;
+    struct leat_link_meter detour; /* the losses and the lag of what has taken a relay */
+    uint8_t counted_via;           /* the relay of the last tick */
     struct leat_estimate measured; /* the link, by this worker's samples */
     struct leat_estimate link;     /* and by the peer's too */
     struct leat_estimate way;      /* the route in use */
@@ -73,7 +75,7 @@ struct node_monitor {
     uint32_t turn;            /* the index that was last asked for a train in turn */
     uint64_t turn_ns;
     uint32_t trains_sent;        /* in this tick */
-    struct leat_memory sickness; /* FT7 */
+    struct leat_memory sickness; /* delays the return of its logs (FT7) */
     uint64_t relayed;            /* messages of other nodes */
     uint64_t train_bytes;        /* the padding of the trains that this worker has sent */
 };

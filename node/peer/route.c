@@ -31,8 +31,10 @@ static struct route route_through(const struct peer_table *peers, const struct n
     const struct monitor_route *onward = report ? &report->routes[peer->member] : NULL;
     if (!onward || !onward->is_offered || onward->hops >= LEAT_RELAY_HOPS_MAX)
         return (struct route){.via = via, .way = LEAT_NO_WAY};
-    return (struct route){via, onward->hops + 1u,
-                          leat_estimate_add(relay->monitor.link, onward->way)};
+    struct leat_estimate way = leat_estimate_add(relay->monitor.link, onward->way);
+    return (struct route){
+        via, onward->hops + 1u,
+        leat_estimate_worse(way, leat_meter_under_load(&peer->monitor.detour, peers->env->now_ns))};
 }
 
 /* Among relays that are alike, the present one stays, unless another has fewer hops. */

@@ -86,7 +86,7 @@ static void what_only_load_shows_is_remembered(void **state)
     assert_int_equal(troubles_after(4, (struct sample){.lost_messages = 50, .lag_us = 100000}),
                      limited);
     assert_int_equal(troubles_after(39, (struct sample){0}), limited);
-    assert_int_equal(estimate().least_us, 100000);
+    assert_true(estimate().least_us == 50000 && estimate().most_us == 100000);
     assert_int_equal(troubles_after(1, (struct sample){0}), 0);
     assert_int_equal(estimate().least_us, 1);
 }

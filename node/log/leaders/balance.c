@@ -68,7 +68,8 @@ static uint64_t balance_harmless(const struct node_log *log, uint64_t members, s
     return balance_as_good(log, members, hosts);
 }
 
-/* The fittest of them, and among those the nearest to the hosts that append. */
+/* The fittest of them, and among those the best for the hosts that append. One of these hosts wins
+ * a tie, except against the placement's leader, to which the balancer would move the log on. */
 static uint64_t balance_best(const struct node_log *log, uint64_t members)
 {
     members = fitness_choose(log, members);
@@ -77,7 +78,9 @@ static uint64_t balance_best(const struct node_log *log, uint64_t members)
         members = balance_as_good(log, members,
                                   fitness_for_hosts(log, member, fitness_of(log, member).commit));
     }
-    return members;
+    int placed = peers_member_of(log->peers, log->group.placement.leader_id);
+    uint64_t appending = members & log->leading.hosts;
+    return appending == 0 || (placed >= 0 && (members >> placed & 1)) ? members : appending;
 }
 
 /* The best of the voters that are better than this leader. 0: there is none. A voter that only has
@@ -136,8 +139,10 @@ static bool balance_disk_blocks(const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
     uint64_t unwritten_bytes = core->memory_pos - core->durable_pos;
+    /* As a follower's, this host would be held to the disk's rate too, unless that hangs. */
     if (unwritten_bytes > log->arena.arena_bytes / 2 &&
-        core->commit_d - core->durable_pos > unwritten_bytes / 2)
+        core->commit_d - core->durable_pos > unwritten_bytes / 2 &&
+        (log->env->disk.hangs || !fitness_serves_itself(log, log->env->self)))
         return true;
     return log->env->disk.lacks_space && leat_storage_lacks_space(log->env->storage, log->index);
 }
@@ -198,6 +203,18 @@ static int balance_wanted(struct node_log *log)
     return other.rank < own.rank || (is_placed && is_as_good) ? target : -1;
 }
 
+/* FT16: health names a link to one of the voters that run. */
+static bool balance_sees_fault(const struct node_log *log)
+{
+    for (uint64_t left = log->core.voters.mask & log->core.followers; left != 0;) {
+        const struct node_peer *peer =
+            &log->peers->all[log->peers->of_member[leat_member_take(&left)]];
+        if ((peer->monitor.both & (LEAT_TROUBLE_NAMED | LEAT_TROUBLE_WARNED) & ~LEAT_TROUBLE_CUT))
+            return true;
+    }
+    return false;
+}
+
 static void balance_spread(struct node_log *log, enum fitness_rank own)
 {
     struct log_table *logs = log->table;
@@ -212,7 +229,8 @@ static void balance_spread(struct node_log *log, enum fitness_rank own)
     if (!leat_has_lasted(&log->leading.preferred_ns, target >= 0, log->env->now_ns,
                          log->env->config->placement.balance_after_ns) ||
         logs->walks.transfers_left == 0 ||
-        (fitness_flags(log, (unsigned)target) & LEAT_FITNESS_TESTING))
+        (fitness_flags(log, (unsigned)target) & LEAT_FITNESS_TESTING) ||
+        (fitness_rank(log, (unsigned)target) == own && balance_sees_fault(log)))
         return;
     logs->walks.transfers_left--;
     logs->balanced_ns = log->env->now_ns;

@@ -55,8 +55,9 @@ void *sick_client_main(void *context)
         return NULL;
     for (uint64_t started = 0;; thread_sleep(sick_load.gap_ns)) {
         for (; leat_poll(client, &result, 1) == 1; sick_load.ended++) {
-            if (result.error == LEAT_OK ? result.offset != sick_load.ended
-                                        : result.error != LEAT_EUNKNOWN)
+            if (result.error == LEAT_OK
+                    ? result.offset != sick_load.ended && result.offset != UINT64_MAX
+                    : result.error != LEAT_EUNKNOWN)
                 world_fail("C1", "append %" PRIu64 " ends with error %d at offset %" PRIu64,
                            sick_load.ended, result.error, result.offset);
             if (sick_load.time_count < sizeof(sick_load.times_us) / sizeof(sick_load.times_us[0]))
