@@ -184,8 +184,11 @@ bool local_step(struct proxy *proxy, uint64_t now_ns, bool holds_run)
     sessions_review(proxy, now_ns);
     if (proxy->error != LEAT_OK)
         return false;
-    if (proxy->local.is_direct)
-        route_step(proxy, now_ns);
+    if (proxy->local.is_direct) {
+        if (proxy->route.channel.memory && !proxy->route.is_ready)
+            reply_ring_await_process(proxy, now_ns);
+        route_step(proxy);
+    }
     if (now_ns >= proxy->keepalive_ns)
         keepalives_step(proxy, now_ns);
     if (!holds_run && !proxy->is_blocked)

@@ -268,7 +268,7 @@ void route_leave(struct proxy_session *session);
 /* For output that was trimmed unread. False: the session may have needed it. */
 bool route_pass_trim(struct proxy_session *session);
 /* These add what is due to the run. False: it had no room. */
-void route_step(struct proxy *proxy, uint64_t now_ns);
+void route_step(struct proxy *proxy);
 bool route_acknowledge(struct proxy_session *session);
 bool routes_acknowledge(struct proxy *proxy);
 

@@ -77,7 +77,7 @@ void local_connect_ring(struct proxy *proxy, pthread_mutex_t *lock, bool is_firs
         route_drop_ring(route, system_now_ns());
     } else if (is_first) {
         route->is_ready = route->needs_review = true;
-        route_step(proxy, proxy->stepped_ns);
+        route_step(proxy);
         (void)send_flush(proxy);
     }
 }

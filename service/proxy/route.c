@@ -252,11 +252,9 @@ bool routes_acknowledge(struct proxy *proxy)
     return true;
 }
 
-void route_step(struct proxy *proxy, uint64_t now_ns)
+void route_step(struct proxy *proxy)
 {
     struct proxy_route *route = &proxy->route;
-    if (route->channel.memory && !route->is_ready)
-        reply_ring_await_process(proxy, now_ns);
     if (route->needs_review)
         routes_review(proxy);
     if (route->owed_bytes >= ACK_ALONE_BYTES && routes_owe_acknowledgements(proxy))
