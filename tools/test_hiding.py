@@ -26,8 +26,7 @@ READS = {
     ("apps kafka clients*", "apps kafka migration"): ("docs/gateways/kafka-migration.md",),
     ("apps sql_alchemy", "apps sql_django"): ("docs/*/sql*",),
     ("apps * released",): ("README.md",),
-    ("service failover*", "sanitized service, failover"):
-        ("README.md", "docs/develop/services.md", "docs/start/order-book.md"),
+    ("*service* failover*",): ("README.md", "docs/develop/services.md", "docs/start/order-book.md"),
     ("bindings *",): ("docs/develop/*", "bindings/*"),
 }
 CLONE_NEWNS, MS_BIND, MS_RECURSIVE_PRIVATE = 0x20000, 0x1000, 0x44000

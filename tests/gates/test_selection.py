@@ -28,6 +28,14 @@ def the_tables_name_what_exists(_folder: str) -> None:
     assert not unknown, unknown
 
 
+def the_sanitized_failover_test_gets_its_pages(_folder: str) -> None:
+    """Only a sanitized build has that job."""
+    pages = ["README.md", "docs/develop/services.md", "docs/start/order-book.md"]
+    assert "'sanitized service, ' + name" in (ROOT / "tests/apps/service/meson.build").read_text(encoding="utf-8")
+    assert not test_hiding.hidden_from("sanitized service, failover", pages)
+    assert test_hiding.hidden_from("sanitized service, faults", pages) == pages
+
+
 def a_change_selects_its_tests(_folder: str) -> None:
     assert chosen() == chosen("CHANGELOG.md") == set()
     assert {"storage_votes", "sim seeds"} <= chosen("storage/votes/votes.c")
@@ -61,5 +69,6 @@ def wrong_options_are_refused(_folder: str) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(tap.run_tests([the_tables_name_what_exists, a_change_selects_its_tests, an_unknown_file_selects_every_test,
+    sys.exit(tap.run_tests([the_tables_name_what_exists, the_sanitized_failover_test_gets_its_pages,
+                            a_change_selects_its_tests, an_unknown_file_selects_every_test,
                             git_reports_every_kind_of_change, wrong_options_are_refused]))
