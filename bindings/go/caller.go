@@ -226,5 +226,5 @@ func replyOf(data []byte, code Code) ([]byte, error) {
 	case ErrRejected:
 		return nil, &Error{Code: code, text: string(data)}
 	}
-	return nil, outcomeOf(C.LEAT_END_UNKNOWN, Error{Code: code})
+	return nil, outcomeOf(C.LEAT_END_UNKNOWN, Error{Code: code, text: string(data)})
 }

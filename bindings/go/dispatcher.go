@@ -138,6 +138,8 @@ func (d *dispatcher) offer(c *Caller, flags C.uint32_t, command []byte, deadline
 		return nil, nil
 	case number == C.LEAT_ENOSESSION && c == d.only: // the next poll learns the reason; one of many may be paused
 		return nil, nil
+	case number == C.LEAT_ENOSESSION:
+		return nil, &Error{Code: ErrSessionEnded, text: "the session has ended"}
 	case number == C.LEAT_EVERSION:
 		return nil, &Error{Code: Code(number), text: "a deadline needs the service's format 2: see 'leat service upgrade'"}
 	case number == C.LEAT_EINVAL && d.options.QueriesOnly:
@@ -273,7 +275,9 @@ func (d *dispatcher) deliver(handle C.int64_t, reply *C.struct_leat_reply) {
 		session.ID = uint64(reply.number)
 		close(session.opened)
 	case reply.kind == C.LEAT_REPLY_CLOSED:
-		if code == C.LEAT_EDEADLINE {
+		if code != 0 && session.ID != 0 { // as for a Caller, the cause is only in the text
+			code = ErrSessionEnded
+		} else if code == C.LEAT_EDEADLINE {
 			code = ErrTimeout
 		}
 		session.finish(&Error{Code: cmp.Or(code, ErrClosed), text: string(data)})

@@ -77,12 +77,13 @@ var ErrUnknownOutcome = errors.New("leat: the outcome is unknown")
 // Repeating it can duplicate records.
 type UnknownOutcomeError struct {
 	Code  Code
+	text  string
 	cause error
 }
 
 // Error says that the outcome is unknown, and why.
 func (e *UnknownOutcomeError) Error() string {
-	return ErrUnknownOutcome.Error() + ": " + cmp.Or[error](e.cause, e.Code).Error()
+	return ErrUnknownOutcome.Error() + ": " + cmp.Or(e.text, cmp.Or[error](e.cause, e.Code).Error())
 }
 
 // Is matches [ErrUnknownOutcome], and the error of a context that ended.
@@ -122,14 +123,14 @@ func outcomeOf(outcome uint32, failure Error) error {
 	case C.LEAT_END_NO:
 		return &failure
 	}
-	return &UnknownOutcomeError{failure.Code, failure.cause}
+	return &UnknownOutcomeError{failure.Code, failure.text, failure.cause}
 }
 
 // unknownAfter converts the error that ended the wait for a change.
 func unknownAfter(err error) error {
 	var failure *Error
 	if errors.As(err, &failure) && failure.Code == ErrTimeout {
-		return &UnknownOutcomeError{C.LEAT_EDEADLINE, failure.cause}
+		return &UnknownOutcomeError{Code: C.LEAT_EDEADLINE, cause: failure.cause}
 	}
 	return &UnknownOutcomeError{Code: ErrClosed}
 }

@@ -115,6 +115,23 @@ def one_handle_carries_many_sessions(cluster, language):
         one.finish()
 
 
+def a_failed_append_ends_a_session_like_any_other_cause(cluster, language):
+    """The library reports the append's own error, which programs would take for a reason to try again. Only a poll,
+    as in Rust, passes that on."""
+    service = Service(cluster)
+    process, driver = service.serve(), Tally(cluster, language)
+    driver("sessions", service.node.socket, service.name, "-", WAIT_MS, HOUR_MS, "direct")
+    ann, bob = driver("add", "ann", "bob")
+    process.finish()
+    driver("on", ann, "start", 1, "echo")
+    until(lambda: any(record.value == b"echo0" for record in service.records("in")), "the call in the log")
+    service.do("rm", "--yes")
+    driver.refuses("ENOSESSION", "on", ann, "finish", outcome="unknown", saying="has ended")
+    driver.refuses("ENOSESSION", "on", bob, "hear", 1, saying="has ended")
+    driver.refuses("ENOSESSION", "on", bob, "call", "echo", saying="has ended")
+    driver.finish()
+
+
 def each_has_its_own_login(service, driver, *options):
     """The options log in with the uid 4001. The user bob has the uid 4002, and the password "b:secret"."""
     driver("sessions", "/nonexistent", service.name, "-", WAIT_MS, HOUR_MS, *options)

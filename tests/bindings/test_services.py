@@ -354,6 +354,7 @@ def main():
     language, part, *chosen = sys.argv[1:]
     short = SHORT + [*runs.SCENARIOS, bookmarks.events_are_resumed_at_bookmarks,
                      many_sessions.one_handle_carries_many_sessions, its_own_tests_pass] * (language != "c")
+    short += [many_sessions.a_failed_append_ends_a_session_like_any_other_cause] * (language not in ("c", "rust"))
     slow = short + SLOW[:-1] if language in RUNTIMES else SLOW  # their programs use the package already
     tests = [(test.__name__.replace("_", " "), lambda cluster, test=test: test(cluster, language))
              for test in (short if part == "short" else slow)

@@ -129,7 +129,7 @@ class Session:
             self.offers += number not in _REFUSALS  # the thread also learns why a session has ended
             self.changed.notify()
         if number == _native.ENOSESSION and self.has_many:  # it may be paused before the reason
-            raise error_of(number)
+            raise error_of(number, explanation="the session has ended")
         if number in _REFUSALS:
             raise error_of(number, explanation=_REFUSALS[number])
         return future if number > 0 else None

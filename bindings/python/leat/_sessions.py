@@ -116,6 +116,8 @@ class SharedSession(Session):
             state.id = number
             state.opened.set_result(None)
         elif kind == _native.REPLY_CLOSED:
+            if code and state.id:  # as for a Caller, the cause is only in the text
+                code = _native.ENOSESSION
             code = _native.EAGAIN if code == _native.EDEADLINE else code or _native.ECLOSED
             self.finish(state, error_of(code, explanation=value.decode(errors="replace")))
 

@@ -410,7 +410,7 @@ func run(words []string) {
 		case *leat.Error:
 			fmt.Println("error", err.Code.Name(), "no", err.Detail, err)
 		case *leat.UnknownOutcomeError:
-			fmt.Println("error", err.Code.Name(), "unknown 0")
+			fmt.Println("error", err.Code.Name(), "unknown 0", err)
 		default:
 			panic(err)
 		}

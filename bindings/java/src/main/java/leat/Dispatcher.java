@@ -489,7 +489,9 @@ final class Dispatcher {
             return false;
         } else if (news.nativeKind == Abi.REPLY_CLOSED) {
             forget(news.slot);
-            news.session.finish(news.error);
+            // As for a Caller, the cause of an open session's end is only in the text.
+            news.session.finish(news.error == null || news.session.id() == 0 ? news.error
+                : new LeatException(Abi.ENOSESSION, 0, news.error.getMessage()));
         } else if (queuesEvents) {
             news.session.queue(Reply.array(news.key), Reply.array(news.value));
         } else if (onEvent != null) {

@@ -99,7 +99,8 @@ final class Session {
     /** For an offer's error. */
     static LeatException refusal(long rc) {
         return new LeatException((int) rc, 0,
-            rc == Abi.EVERSION ? "a deadline needs the service's format 2: see 'leat service upgrade'" : "");
+            rc == Abi.EVERSION ? "a deadline needs the service's format 2: see 'leat service upgrade'"
+                : rc == Abi.ENOSESSION ? "the session has ended" : "");
     }
 
     /** Waits for a batch, unless a handler's exception has left a part of the last one. */
