@@ -146,11 +146,14 @@ static void peers_raise_pins(struct log_table *logs, struct node_peer *peer, str
         leat_storage_pin_peer(logs->env->storage, &pin);
 }
 
-/* A long set is not sent more often than heartbeats are, nor is any over a slow or silent path. */
+/* A long set is not sent more often than heartbeats are, nor is any over a slow or silent path. A
+ * change that a whole period has not confirmed shows such a path before its round trip does. */
 static bool link_lacks_set(const struct log_table *logs, const struct node_link *link)
 {
     return logs->led_count > 0 && logs->led_count <= NODE_LOGS_MANY &&
            link->told_counter != logs->led_counter &&
+           (link->told_counter == 0 ||
+            logs->env->now_ns < logs->led_due_ns + logs->env->config->heartbeat_ns) &&
            logs->env->now_ns - link->heard_ns <= 2 * logs->env->config->heartbeat_ns &&
            transport_rtt_ns(link) < logs->env->config->heartbeat_ns;
 }
