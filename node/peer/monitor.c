@@ -9,15 +9,7 @@
 #include "base/compare.h"
 #include "transport.h"
 
-#define TICK_NS_MIN 25000000u
-#define TICK_NS_MAX 250000000u
 #define FRESH_TICKS 2u
-
-uint64_t monitor_tick_ns(const struct peer_table *peers)
-{
-    const struct leat_config *config = peers->env->config;
-    return larger(least(config->election_max_ns, TICK_NS_MAX), TICK_NS_MIN);
-}
 
 void monitor_forget(struct peer_table *peers, unsigned index)
 {

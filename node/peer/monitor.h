@@ -6,6 +6,7 @@
  *   monitor.c         the tick and the references
  *   monitor_link.c    samples and troubles of one link
  *   monitor_report.c  FITNESS messages
+ *   monitor_times.c   the length of a tick, and the noise
  *   monitor_train.c   packet trains
  *   route.c           the way to each peer
  *   relay.c           RELAY messages
@@ -94,8 +95,15 @@ static inline uint64_t monitor_wait_ns(struct leat_estimate estimate)
     return time_ns < LEAT_WHILE_NS ? time_ns : LEAT_WHILE_NS;
 }
 
-/* monitor.c */
+/* monitor_times.c */
 uint64_t monitor_tick_ns(const struct peer_table *peers);
+/* A difference in time that the hosts' scheduling alone may cause. */
+uint32_t monitor_noise_us(const struct peer_table *peers);
+/* NULL: the peer has not reported lately. */
+const struct monitor_report *monitor_report_of(const struct peer_table *peers,
+                                               const struct node_peer *peer);
+
+/* monitor.c */
 /* Due at monitor.due_ns. */
 void monitor_tick(struct peer_table *peers);
 /* The round trip on the route between two members, of which either may be this node. */
@@ -106,8 +114,6 @@ void monitor_forget(struct peer_table *peers, unsigned index);
 void monitor_count_heartbeat(struct peer_table *peers, unsigned index, unsigned other);
 
 /* monitor_link.c */
-/* A difference in time that the hosts' scheduling alone may cause. */
-uint32_t monitor_noise_us(const struct peer_table *peers);
 void monitor_take_round_trip(struct peer_table *peers, struct node_peer *peer,
                              uint64_t round_trip_ns, uint32_t peer_in_flight_bytes);
 /* The heartbeats that the peer says it has sent so far, and those that have come. */
@@ -118,9 +124,6 @@ void monitor_judge_link(struct peer_table *peers, unsigned index);
 void monitor_log_link(struct peer_table *peers, struct node_peer *peer);
 
 /* monitor_report.c */
-/* NULL: the peer has not reported lately. */
-const struct monitor_report *monitor_report_of(const struct peer_table *peers,
-                                               const struct node_peer *peer);
 void monitor_send_reports(struct peer_table *peers, unsigned index, uint32_t train_bytes);
 void monitor_take_report(struct peer_table *peers, unsigned index,
                          const struct leat_wire_view *view);

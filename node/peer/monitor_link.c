@@ -6,14 +6,7 @@
 #include "transport.h"
 
 #define DISTANT_US        1000u /* of round trip */
-#define NOISE_US          128u  /* as a train's unit: 2 Gbit/s */
-#define NOISE_SHARED_US   1600u /* 160 Mbit/s, where the scheduler also spaces datagrams */
 #define DEFAULT_MEMORY_NS (30 * LEAT_WHILE_NS)
-
-uint32_t monitor_noise_us(const struct peer_table *peers)
-{
-    return peers->env->config->idle == LEAT_IDLE_SPIN ? NOISE_US : NOISE_SHARED_US;
-}
 
 static struct leat_meter_limits meter_limits(const struct peer_table *peers)
 {

@@ -15,15 +15,6 @@ struct report_payload {
     };
 };
 
-const struct monitor_report *monitor_report_of(const struct peer_table *peers,
-                                               const struct node_peer *peer)
-{
-    const struct monitor_report *report = &peer->monitor.report;
-    bool is_current = report->heard_ns != 0 && !(peer->monitor.inbound & LEAT_TROUBLE_CUT) &&
-                      peers->env->now_ns - report->heard_ns < MONITOR_REPORT_NS;
-    return is_current ? report : NULL;
-}
-
 /* ---- sending ---- */
 
 static uint8_t troubles_for_wire(unsigned troubles)

@@ -159,7 +159,8 @@ static bool streams_are_level(void)
     for (unsigned i = 0; i < (draw.streams + draw.other_log) * NODES; i++) {
         const struct node_log *log = check_log_of(i % NODES, FIRST_STREAM + i / NODES);
         if (!log || log->chain.next_offset != stream_records(i / NODES) ||
-            log->core.leader == LEAT_CORE_NOBODY)
+            log->core.leader == LEAT_CORE_NOBODY ||
+            log->core.term != check_log_of(0, FIRST_STREAM + i / NODES)->core.term)
             return false;
     }
     return true;
