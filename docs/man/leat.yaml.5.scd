@@ -116,7 +116,7 @@ tokens.
 *placement*
 	*dead_after*: how long a node may be silent, or its disk stuck, before its replicas are rebuilt on other nodes; 0 means never.++
 *rebuild_rate*: bytes per second at which each new replica catches up; 0 means no limit.++
-*balance_after*: how long a log's preferred leader must be intact before it takes over, and a node up before replicas are rebalanced onto it; 0 turns both off, except for the spread over racks. With 0, a leader with slow or lossy links or a slow disk also keeps its logs, and a link that keeps failing is used again as soon as it looks sound.++
+*balance_after*: how long a log's preferred leader must be intact before it takes over, and a node up before replicas are rebalanced onto it; 0 turns both off, except for the spread over racks. With 0, a leader with slow or lossy links or a slow disk also keeps its logs. The fault of a link is remembered for this long, or for 30 seconds if it is 0.++
 *mirrors*: what a node keeps of a log that it has no replica of: *cache*, its end in memory, or *full*.++
 *mirror_idle*: how long a node keeps that copy of a log that none of its clients uses.
 

@@ -288,6 +288,12 @@ void seeds_wire(void)
     put_message(LEAT_WIRE_ADMIN, &admin, sizeof(admin), both, sizeof(both));
     put_message(LEAT_WIRE_LOG, &named, sizeof(named), NULL, 0);
     seed_end("wire", "version-14");
+    const struct leat_wire_fitness fitness = {.to_incarnation = 1};
+    const uint8_t timed[sizeof(struct leat_wire_times) + sizeof(struct leat_wire_way)] = {0};
+    seed_u8(FUZZ_FIT);
+    wire_version = LEAT_WIRE_VERSION_TIMES;
+    put_message(LEAT_WIRE_FITNESS, &fitness, sizeof(fitness), timed, sizeof(timed));
+    seed_end("wire", "version-19");
 }
 
 /* ---- frames and base ---- */

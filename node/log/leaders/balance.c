@@ -92,6 +92,11 @@ static uint64_t balance_better(const struct node_log *log, struct fitness own)
     for (uint64_t left = balance_successors(log); left != 0;) {
         uint8_t member = leat_member_take(&left);
         struct fitness other = fitness_of(log, member);
+        /* FT14: this host's appends would still cross its links. That gains only where those are
+         * slow, because each byte then leaves once. */
+        if (fitness_serves_itself(log, log->env->self) &&
+            !(log->peers->all[log->peers->of_member[member]].monitor.both & LEAT_TROUBLE_SLOW))
+            continue;
         if (fitness_is_better(log, other, own) &&
             leat_estimate_is_better(other.commit, own.commit, noise_us))
             better |= leat_member_bit(member);
@@ -139,10 +144,13 @@ static bool balance_disk_blocks(const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
     uint64_t unwritten_bytes = core->memory_pos - core->durable_pos;
-    /* As a follower's, this host would be held to the disk's rate too, unless that hangs. */
-    if (unwritten_bytes > log->arena.arena_bytes / 2 &&
-        core->commit_d - core->durable_pos > unwritten_bytes / 2 &&
-        (log->env->disk.hangs || !fitness_serves_itself(log, log->env->self)))
+    bool is_behind = unwritten_bytes > log->arena.arena_bytes / 2 &&
+                     core->commit_d - core->durable_pos > unwritten_bytes / 2;
+    /* FT14. As a follower's, this host would be held to the disk's rate too, unless that hangs. */
+    if (is_behind && fitness_serves_itself(log, log->env->self))
+        is_behind = log->env->disk.hangs &&
+                    core->memory_pos + core->config.window_bytes >= log_arena_limit(log);
+    if (is_behind)
         return true;
     return log->env->disk.lacks_space && leat_storage_lacks_space(log->env->storage, log->index);
 }

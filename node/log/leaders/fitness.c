@@ -43,13 +43,13 @@ enum fitness_rank fitness_rank(const struct node_log *log, unsigned member)
 
 /* A commit need not wait for its leader's disk. A bad one is a trouble all the same, because the
  * leader's arena fills. FT2: a disk that has not written lately is no proof of a better one. */
-struct fitness fitness_of(const struct node_log *log, unsigned member)
+static struct fitness fitness_without(const struct node_log *log, unsigned member, unsigned absent)
 {
     struct leat_estimate votes[LEAT_MEMBERS_MAX];
     unsigned count = 0, proven = 0;
     for (uint64_t left = log->core.voters.mask; left != 0; count++) {
         unsigned voter = leat_member_take(&left);
-        if (log->peers->node_ids[voter] == 0) {
+        if (voter == absent || log->peers->node_ids[voter] == 0) {
             votes[count] = LEAT_NO_WAY;
             continue;
         }
@@ -62,6 +62,11 @@ struct fitness fitness_of(const struct node_log *log, unsigned member)
         !fitness_serves_itself(log, member))
         fitness.commit.is_troubled = true;
     return fitness;
+}
+
+struct fitness fitness_of(const struct node_log *log, unsigned member)
+{
+    return fitness_without(log, member, LEAT_CORE_NOBODY);
 }
 
 /* Distance alone never takes a log out of the preferred racks. */
@@ -153,14 +158,15 @@ __attribute__((noinline)) void fitness_defer_campaign(struct node_log *log)
     uint64_t others = fitness_candidates(log);
     if (core->leader != LEAT_CORE_NOBODY)
         others &= ~leat_member_bit(core->leader);
-    struct fitness own = fitness_of(log, log->env->self);
+    /* The figures of the silent leader are from before its fault. */
+    struct fitness own = fitness_without(log, log->env->self, core->leader);
     bool defers = false;
     while (others != 0 && !defers) {
         unsigned member = leat_member_take(&others);
         uint64_t way_ns = monitor_wait_ns(monitor_way(log->peers, log->env->self, member));
         defers = now_ns - led_ns <
                      DEFERRED_TIMEOUTS * (config->election_max_ns + way_ns) + config->patience_ns &&
-                 fitness_is_better(log, fitness_of(log, member), own);
+                 fitness_is_better(log, fitness_without(log, member, core->leader), own);
     }
     if (!defers)
         return;

@@ -22,7 +22,7 @@ struct fitness {
 };
 
 /* FT14. This leader's host is the only one that appends. Any other leader would cost it a further
- * round trip, so a bad disk alone is no reason to hand over until the arena fills. */
+ * round trip, so few faults are a reason to hand over. */
 static inline bool fitness_serves_itself(const struct node_log *log, unsigned member)
 {
     return member == log->env->self && log->core.role == LEAT_LEADER &&
