@@ -95,9 +95,13 @@ void leat_meter_take_heartbeats(struct leat_link_meter *meter, uint32_t sent, ui
 }
 
 /* One outage is over once it has ended. A second one shows that more will come. */
-void leat_meter_take_outage(struct leat_link_meter *meter, const struct leat_meter_limits *limits)
+void leat_meter_take_outage(struct leat_link_meter *meter, uint64_t silence_ns,
+                            const struct leat_meter_limits *limits)
 {
-    meter->flaps = leat_memory_holds(&meter->outage, limits->now_ns);
+    meter->flaps =
+        leat_memory_holds(&meter->outage, limits->now_ns - min_u64(silence_ns, limits->now_ns));
+    if (meter->flaps) /* the memory does not end during an outage */
+        meter->outage.until_ns = limits->now_ns + 1;
     leat_memory_note(&meter->outage, limits->now_ns, limits->memory_ns);
 }
 

@@ -51,7 +51,7 @@ void monitor_take_counts(struct peer_table *peers, struct monitor_peer *monitor,
     monitor_hear_heartbeat(monitor, limits.now_ns);
     if (monitor->is_counted && monitor->silence_ns >= config->election_min_ns &&
         ((uint64_t)lost + 1) * config->heartbeat_ns >= config->election_min_ns)
-        leat_meter_take_outage(&monitor->meter, &limits);
+        leat_meter_take_outage(&monitor->meter, monitor->silence_ns, &limits);
     else if (monitor->is_counted)
         leat_meter_take_heartbeats(&monitor->meter, (uint32_t)sent, lost, &limits);
     /* Heartbeats that have overtaken this report count for the next one. */

@@ -171,6 +171,10 @@ test('sim sick nodes', python, args: files('test_sick.py'), depends: leat_sim, e
   timeout: 300, suite: ['sim', 'unsanitized'])
 test('sim sick nodes, every fault', python, args: [files('test_sick.py'), '--slow'], depends: leat_sim, env: system_env,
   protocol: 'tap', timeout: 900, suite: ['sim', 'unsanitized', 'slow'])
+test('sim cures', python, args: files('test_cures.py'), depends: leat_sim, env: system_env, protocol: 'tap',
+  timeout: 300, suite: ['sim', 'unsanitized'])
+test('sim cures, fresh seeds', python, args: [files('test_cures.py'), '--fresh', '200'], depends: leat_sim,
+  env: system_env, protocol: 'tap', timeout: 1800, suite: 'long')
 test('sim timers', python, args: files('test_timers.py'), depends: leat_sim, env: system_env, protocol: 'tap',
   timeout: 300, suite: ['sim', 'unsanitized'])
 test('sim rounds', python, args: files('test_rounds.py'), depends: leat_sim, env: system_env, protocol: 'tap',

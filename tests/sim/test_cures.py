@@ -17,7 +17,7 @@ import tap  # noqa: E402
 # `planted` names the folder of a program with a bug in LEAT_GATEWAYS.
 SIM = os.path.join(os.environ.get("LEAT_GATEWAYS", os.environ["LEAT_BUILD"]), "tests", "sim", "leat-sim")
 ON, OFF, DEAD_REMOTE, DEAD_LOCAL = range(4)
-SHORT = [1]
+SHORT = [76, 136]  # a late port, which costs a handover in one and an election in the other
 
 
 def run(seed, cures):

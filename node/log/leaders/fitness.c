@@ -144,6 +144,15 @@ int log_best_follower(const struct node_log *log)
 
 /* ---- elections ---- */
 
+/* The silent leader's times are from before its fault. Its links still tell at which end another
+ * link's trouble lies. */
+static struct fitness fitness_as_successor(const struct node_log *log, unsigned member)
+{
+    struct fitness fitness = fitness_without(log, member, log->core.leader);
+    fitness.commit.is_troubled = fitness_of(log, member).commit.is_troubled;
+    return fitness;
+}
+
 /* FT8. The delay is bounded, because this replica may be the only one that can win. It includes
  * the time in which the better voter can be elected. */
 __attribute__((noinline)) void fitness_defer_campaign(struct node_log *log)
@@ -158,15 +167,14 @@ __attribute__((noinline)) void fitness_defer_campaign(struct node_log *log)
     uint64_t others = fitness_candidates(log);
     if (core->leader != LEAT_CORE_NOBODY)
         others &= ~leat_member_bit(core->leader);
-    /* The figures of the silent leader are from before its fault. */
-    struct fitness own = fitness_without(log, log->env->self, core->leader);
+    struct fitness own = fitness_as_successor(log, log->env->self);
     bool defers = false;
     while (others != 0 && !defers) {
         unsigned member = leat_member_take(&others);
         uint64_t way_ns = monitor_wait_ns(monitor_way(log->peers, log->env->self, member));
         defers = now_ns - led_ns <
                      DEFERRED_TIMEOUTS * (config->election_max_ns + way_ns) + config->patience_ns &&
-                 fitness_is_better(log, fitness_without(log, member, core->leader), own);
+                 fitness_is_better(log, fitness_as_successor(log, member), own);
     }
     if (!defers)
         return;

@@ -44,7 +44,8 @@ void leat_meter_take_round_trip(struct leat_link_meter *meter, uint32_t round_tr
 void leat_meter_take_heartbeats(struct leat_link_meter *meter, uint32_t sent, uint32_t lost,
                                 const struct leat_meter_limits *limits);
 /* In place of that, if the missing ones came in a row, and lasted for an election timeout. */
-void leat_meter_take_outage(struct leat_link_meter *meter, const struct leat_meter_limits *limits);
+void leat_meter_take_outage(struct leat_link_meter *meter, uint64_t silence_ns,
+                            const struct leat_meter_limits *limits);
 /* Once in a tick: what the link layer sent and lost, and for how long it has been behind. */
 void leat_meter_take_traffic(struct leat_link_meter *meter, uint32_t sent, uint32_t lost,
                              uint32_t lag_us, const struct leat_meter_limits *limits);

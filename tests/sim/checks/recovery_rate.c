@@ -93,8 +93,8 @@ static void await_preferred_leaders(const char *when)
     }
 }
 
-/* What any sound node's health would list. */
-static unsigned troubles_named(unsigned sick)
+/* What any sound node knows of its links. */
+static unsigned troubles_of(unsigned sick)
 {
     unsigned troubles = 0;
     for (unsigned node = 0; node < cluster.count; node++) {
@@ -102,7 +102,7 @@ static unsigned troubles_named(unsigned sick)
         for (unsigned i = 0; worker && i < worker->peers.count; i++)
             troubles |= worker->peers.all[i].monitor.both;
     }
-    return troubles & LEAT_TROUBLE_NAMED;
+    return troubles;
 }
 
 uint64_t sick_most_changes(void)
@@ -131,7 +131,7 @@ static void kill_leader(unsigned leader, unsigned sick)
 static void await_sound_links(unsigned sick)
 {
     for (uint64_t until_ns = world.now_ns + SICK_WAIT_NS;
-         !world.ending && troubles_named(sick) != 0;) {
+         !world.ending && (troubles_of(sick) & (LEAT_TROUBLE_NAMED | LEAT_TROUBLE_FLAPPING));) {
         if (world.now_ns > until_ns)
             world_fail("L5", "a link is still reported after its fault");
         (void)run_lightly(100 * SIM_MS);
@@ -179,7 +179,7 @@ void recovery_rate_run(void)
     (void)run_lightly(draw.sick_ms * SIM_MS - AFTER_NS - WINDOW_NS);
     bool has_stayed = all.changes[SICK_LOG] == 0;
     uint64_t changes = sick_most_changes();
-    unsigned troubles = troubles_named(sick);
+    unsigned troubles = troubles_of(sick) & LEAT_TROUBLE_NAMED;
     bool leads = sick_leader(SICK_LOG) == (int)sick;
     if (draw.sick_then == THEN_LEADER_DIES)
         kill_leader(leader, sick);
