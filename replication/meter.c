@@ -40,8 +40,12 @@ void leat_meter_take_round_trip(struct leat_link_meter *meter, uint32_t round_tr
     uint32_t excused_us = (uint32_t)min_u64(queue_us, round_trip_us - meter->best_us);
     samples_add(&meter->round_trips, round_trip_us, is_first);
     samples_add(&meter->unqueued, round_trip_us - excused_us, is_first);
-    bool is_long =
-        samples_range(&meter->unqueued).least_us > 2 * (uint64_t)meter->best_us + limits->noise_us;
+    /* On a path with jitter, the shortest round trip ever is luck, and no measure of lateness. */
+    struct leat_estimate range = samples_range(&meter->unqueued);
+    if (meter->sample_count < LEAT_FITNESS_SAMPLES || range.most_us < meter->usual_us)
+        meter->usual_us = range.most_us;
+    meter->sample_count += meter->sample_count < LEAT_FITNESS_SAMPLES;
+    bool is_long = range.least_us > 2 * (uint64_t)meter->usual_us + limits->noise_us;
     meter->is_late = leat_has_lasted(&meter->late_ns, is_long, limits->now_ns, LEAT_WHILE_NS);
 }
 

@@ -53,10 +53,19 @@ static void distance_is_no_trouble_but_lateness_is_named(void **state)
     assert_int_equal(estimate().least_us, 90000);
 }
 
+static void a_lucky_round_trip_makes_no_other_late(void **state)
+{
+    (void)state;
+    (void)troubles_after(1, (struct sample){.round_trip_us = 100});
+    assert_int_equal(troubles_after(20, (struct sample){.round_trip_us = 8000}), 0);
+    (void)troubles_after(1, (struct sample){.round_trip_us = 100});
+    assert_int_equal(troubles_after(20, (struct sample){.round_trip_us = 8000}), 0);
+}
+
 static void a_queue_of_its_own_does_not_accuse_a_link(void **state)
 {
     (void)state;
-    (void)troubles_after(1, (struct sample){.round_trip_us = 50});
+    (void)troubles_after(4, (struct sample){.round_trip_us = 50});
     assert_int_equal(troubles_after(20, (struct sample){.round_trip_us = 9000, .queue_us = 9500}),
                      0);
     assert_true(estimate().least_us == 50 && estimate().most_us == 9000);
@@ -107,6 +116,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(distance_is_no_trouble_but_lateness_is_named, setup),
+        cmocka_unit_test_setup(a_lucky_round_trip_makes_no_other_late, setup),
         cmocka_unit_test_setup(a_queue_of_its_own_does_not_accuse_a_link, setup),
         cmocka_unit_test_setup(a_few_losses_prove_nothing, setup),
         cmocka_unit_test_setup(loss_is_a_problem_from_four_percent, setup),

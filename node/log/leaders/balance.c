@@ -206,8 +206,7 @@ static int balance_wanted(struct node_log *log)
         return -1;
     bool is_placed = peers_node_id(log->peers, (uint8_t)target) == log->group.placement.leader_id;
     bool is_as_good =
-        leat_estimate_is_as_good(other.commit, own.commit, monitor_noise_us(log->peers)) &&
-        balance_harmless(log, leat_member_bit((unsigned)target), own) != 0;
+        leat_estimate_is_as_good(other.commit, own.commit, monitor_noise_us(log->peers));
     return other.rank < own.rank || (is_placed && is_as_good) ? target : -1;
 }
 
@@ -221,6 +220,18 @@ static bool balance_sees_fault(const struct node_log *log)
             return true;
     }
     return false;
+}
+
+/* FT14: the hosts that append would be worse off. Then the wait begins again, until nobody has
+ * appended during one. */
+static bool balance_spares_hosts(struct node_log *log, unsigned target)
+{
+    if (log->leading.spared_pos == log->core.memory_pos ||
+        balance_harmless(log, leat_member_bit(target), fitness_of(log, log->env->self)) != 0)
+        return false;
+    log->leading.spared_pos = log->core.memory_pos;
+    log->leading.preferred_ns = 0;
+    return true;
 }
 
 static void balance_spread(struct node_log *log, enum fitness_rank own)
@@ -238,7 +249,8 @@ static void balance_spread(struct node_log *log, enum fitness_rank own)
                          log->env->config->placement.balance_after_ns) ||
         logs->walks.transfers_left == 0 ||
         (fitness_flags(log, (unsigned)target) & LEAT_FITNESS_TESTING) ||
-        (fitness_rank(log, (unsigned)target) == own && balance_sees_fault(log)))
+        (fitness_rank(log, (unsigned)target) == own &&
+         (balance_sees_fault(log) || balance_spares_hosts(log, (unsigned)target))))
         return;
     logs->walks.transfers_left--;
     logs->balanced_ns = log->env->now_ns;

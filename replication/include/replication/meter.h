@@ -22,8 +22,10 @@ struct leat_losses {
 /* All zeros at first. */
 struct leat_link_meter {
     struct leat_samples round_trips, unqueued, lags;
-    uint32_t best_us; /* the shortest round trip so far; 0: none was measured */
-    uint32_t lag_us;  /* while `lag` holds */
+    uint32_t best_us;     /* the shortest round trip so far; 0: none was measured */
+    uint32_t usual_us;    /* the lowest upper bound so far */
+    uint8_t sample_count; /* of round trips, up to LEAT_FITNESS_SAMPLES */
+    uint32_t lag_us;      /* while `lag` holds */
     struct leat_losses heartbeats, messages;
     uint64_t counted_ns;
     uint64_t late_ns; /* since when the round trip has been long */
