@@ -41,11 +41,12 @@ void leat_meter_take_round_trip(struct leat_link_meter *meter, uint32_t round_tr
     samples_add(&meter->round_trips, round_trip_us, is_first);
     samples_add(&meter->unqueued, round_trip_us - excused_us, is_first);
     /* On a path with jitter, the shortest round trip ever is luck, and no measure of lateness. */
-    struct leat_estimate range = samples_range(&meter->unqueued);
-    if (meter->sample_count < LEAT_FITNESS_SAMPLES || range.most_us < meter->usual_us)
-        meter->usual_us = range.most_us;
+    uint32_t most_us = samples_range(&meter->round_trips).most_us;
+    if (meter->sample_count < LEAT_FITNESS_SAMPLES || most_us < meter->usual_us)
+        meter->usual_us = most_us;
     meter->sample_count += meter->sample_count < LEAT_FITNESS_SAMPLES;
-    bool is_long = range.least_us > 2 * (uint64_t)meter->usual_us + limits->noise_us;
+    bool is_long =
+        samples_range(&meter->unqueued).least_us > 2 * (uint64_t)meter->usual_us + limits->noise_us;
     meter->is_late = leat_has_lasted(&meter->late_ns, is_long, limits->now_ns, LEAT_WHILE_NS);
 }
 

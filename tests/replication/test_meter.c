@@ -59,6 +59,7 @@ static void a_lucky_round_trip_makes_no_other_late(void **state)
     (void)troubles_after(1, (struct sample){.round_trip_us = 100});
     assert_int_equal(troubles_after(20, (struct sample){.round_trip_us = 8000}), 0);
     (void)troubles_after(1, (struct sample){.round_trip_us = 100});
+    (void)troubles_after(4, (struct sample){.round_trip_us = 8000, .queue_us = 8000});
     assert_int_equal(troubles_after(20, (struct sample){.round_trip_us = 8000}), 0);
 }
 

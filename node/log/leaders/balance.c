@@ -210,16 +210,12 @@ static int balance_wanted(struct node_log *log)
     return other.rank < own.rank || (is_placed && is_as_good) ? target : -1;
 }
 
-/* FT16: health names a link to one of the voters that run. */
+/* FT16: the log's last leader runs, and health names the link to it. */
 static bool balance_sees_fault(const struct node_log *log)
 {
-    for (uint64_t left = log->core.voters.mask & log->core.followers; left != 0;) {
-        const struct node_peer *peer =
-            &log->peers->all[log->peers->of_member[leat_member_take(&left)]];
-        if ((peer->monitor.both & (LEAT_TROUBLE_NAMED | LEAT_TROUBLE_WARNED) & ~LEAT_TROUBLE_CUT))
-            return true;
-    }
-    return false;
+    const struct node_peer *peer = peers_other(log->peers, log->leading.predecessor_id);
+    return peer &&
+           (peer->monitor.both & (LEAT_TROUBLE_NAMED | LEAT_TROUBLE_WARNED) & ~LEAT_TROUBLE_CUT);
 }
 
 /* FT14: the hosts that append would be worse off. Then the wait begins again, until nobody has

@@ -85,12 +85,16 @@ bool fitness_is_better(const struct node_log *log, struct fitness other, struct 
     return remote_wins == (other.rank == FITNESS_REMOTE);
 }
 
-/* A host that this leader no longer reaches does not count. */
+/* A host that this leader no longer reaches does not count. Nor does its own while its disk hangs,
+ * or that host's short way would keep the log here against the others. */
 struct leat_estimate fitness_for_hosts(const struct node_log *log, unsigned member,
                                        struct leat_estimate commit)
 {
     uint64_t least_us = 0, most_us = 0, count = 0;
-    for (uint64_t left = log->leading.hosts; left != 0;) {
+    uint64_t left = log->leading.hosts;
+    if (log->env->disk.hangs && !fitness_serves_itself(log, log->env->self))
+        left &= ~leat_member_bit(log->env->self);
+    while (left != 0) {
         unsigned host = leat_member_take(&left);
         if (log->peers->node_ids[host] == 0 ||
             leat_estimate_is_never(monitor_way(log->peers, log->env->self, host)))
