@@ -70,9 +70,12 @@ void relay_choose_route(struct peer_table *peers, unsigned index)
     uint32_t noise_us = monitor_noise_us(peers);
     struct route route = route_through(peers, peer, peer->via);
     struct route wanted = route_wanted(peers, peer, noise_us);
-    /* A detour that is worse than the link must end at once, as after an outage. */
-    bool is_urgent = leat_estimate_is_never(route.way) ||
-                     (wanted.via == 0 && leat_estimate_is_better(wanted.way, route.way, noise_us));
+    /* A detour that gains nothing ends at once, as after an outage. It can only fail. */
+    bool is_needless =
+        wanted.via == 0 &&
+        (wanted.way.is_troubled ? leat_estimate_is_better(wanted.way, route.way, noise_us)
+                                : leat_estimate_is_as_good(wanted.way, route.way, noise_us));
+    bool is_urgent = leat_estimate_is_never(route.way) || is_needless;
     if (leat_has_lasted(&peer->monitor.rerouted_ns, wanted.via != route.via, peers->env->now_ns,
                         is_urgent ? 0 : LEAT_WHILE_NS)) {
         route = wanted;
