@@ -124,6 +124,13 @@ void monitor_send_train(struct peer_table *peers, unsigned index, unsigned other
 
 /* ---- receiving ---- */
 
+/* A rate limit drops long datagrams first. But it also drops heartbeats, which an MTU does not. */
+static bool train_is_lost(const struct monitor_peer *monitor)
+{
+    return monitor->health.train.count == 0 &&
+           leat_meter_loss_ppm(&monitor->meter) > 1000000 / LEAT_LOSS_TOLERANCE;
+}
+
 static void train_end(struct peer_table *peers, struct node_peer *peer,
                       const struct node_link *link, uint64_t sending_ns)
 {
@@ -151,6 +158,6 @@ void monitor_take_train(struct peer_table *peers, unsigned index, const struct l
     else if (body->asked_ns == train->asked_ns && view->payload_bytes > 0)
         leat_train_arrive(train, peers->env->now_ns, transport_bytes(view->header),
                           peers->monitor.backlog_ns);
-    else if (body->asked_ns == train->asked_ns)
+    else if (body->asked_ns == train->asked_ns && !train_is_lost(&peer->monitor))
         train_end(peers, peer, link, body->sending_ns);
 }

@@ -63,3 +63,8 @@ test('node-seal',
   executable('test_seal', 'test_seal.c', seal_rig_sources, include_directories: inc_node_private,
     dependencies: [seal_rig_deps, libcrypto_dep, cmocka_dep]),
   protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
+
+test('node-trains',
+  executable('test_trains', 'test_trains.c', include_directories: inc_node_private,
+    dependencies: [node_dep, cmocka_dep]),
+  protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
