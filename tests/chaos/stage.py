@@ -111,6 +111,8 @@ class Stage:
         net = {} if self.row.memif else {"net": AF_PACKET}
         self.cluster = Cluster(count=self.row.nodes, **{**settings, **net, **self.row.settings})
         self.cluster.preexec = without_io_uring.deny if self.row.threads else None
+        if os.environ.get("LEAT_CHAOS_OLD"):
+            self.mix(os.environ["LEAT_CHAOS_OLD"], int(os.environ["LEAT_CHAOS_OLD_COUNT"]))
         self.wires = Wires(self.cluster)
         for node in self.cluster.nodes:
             if self.row.calls:
@@ -130,6 +132,12 @@ class Stage:
             self.state(node)
             check(not self.row.threads or node.answer()["storage_io"] == "threads", f"node {node.id} uses io_uring")
         self.note(f"{self.row.nodes} nodes on {self.kind}, node {self.cluster.leader().id} leads")
+
+    def mix(self, build, count):
+        """That many nodes are formatted and run by another build. The seed's other choices stay the same."""
+        for node in random.Random(f"{self.seed} {self.row.id} old").sample(self.cluster.nodes, count):
+            node.formatter, node.program = (os.path.join(build, "tools", name) for name in ("leat", "leatd"))
+            self.note(f"node {node.id} runs {node.program}")
 
     def through(self, node, *more):
         """What the node's process is started through from now on. It has its own network and no more: `ip netns

@@ -125,12 +125,14 @@ class Node:
         self.log = os.path.join(cluster.dir, f"node{node_id}.log")
         self.arena = os.path.join(cluster.arena, f"node{node_id}")
         self.process, self.enter, self.program = None, [], LEATD  # enter: what leatd is started through
+        self.formatter = LEAT
 
     def format(self):
         """For the newest feature level, as users get it, unless the test asks for another."""
         level = self.cluster.settings.get("feature_level")
         environment = {**os.environ, **({"LEAT_FEATURE_LEVEL": str(level)} if level else {})}
-        done = subprocess.run([LEAT, "format", "--config", self.config], capture_output=True, text=True, env=environment)
+        done = subprocess.run([self.formatter, "format", "--config", self.config], capture_output=True, text=True,
+                              env=environment)
         check(done.returncode == 0, f"format: {done.stdout}{done.stderr}")
 
     def start(self):
