@@ -173,7 +173,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is much slower than another node's."
+          summary: "The disk of {{ $labels.instance }} is much slower than another node's, or than before."
           action: "Check the disk, and what else uses it. Stop no other node meanwhile."
 
       - alert: LeatDiskStuck

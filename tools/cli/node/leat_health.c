@@ -60,7 +60,7 @@ static const char help[] =
     "\n"
     "It also prints these warnings, which change the exit code only with --strict:\n"
     "\n"
-    "  slow-disk         a node's writes take much longer than another node's\n"
+    "  slow-disk         a node's writes take much longer than another node's, or than before\n"
     "  late-link         a link's round trip has grown far beyond its best\n"
     "  flapping-link     a link fails again and again\n"
     "  limited-link      a link loses datagrams under load, as with a rate limit\n"
