@@ -144,7 +144,9 @@ static bool balance_disk_blocks(const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
     uint64_t unwritten_bytes = core->memory_pos - core->durable_pos;
-    bool is_behind = unwritten_bytes > log->arena.arena_bytes / 2 &&
+    /* A write that hangs also keeps its unsealed segment in the arena. */
+    uint64_t held_pos = log->env->disk.hangs ? log->needed_from : core->durable_pos;
+    bool is_behind = core->memory_pos > held_pos + log->arena.arena_bytes / 2 &&
                      core->commit_d - core->durable_pos > unwritten_bytes / 2;
     /* FT14. As a follower's, this host would be held to the disk's rate too, unless that hangs. */
     if (is_behind && fitness_serves_itself(log, log->env->self))

@@ -81,6 +81,21 @@ def leaders_disk_hangs(cluster):
         conclude(cluster)
 
 
+def leaders_disk_hangs_late_in_a_segment(cluster):
+    """The arena keeps the unsealed segment, so it is full before half of it is unwritten."""
+    three = cluster.nodes[2]
+    with disks(cluster, [three], 64) as disk_of:
+        cluster.start()
+        lead(three, 1)
+        run(three, "append", "--quiet", data=lines("before", 90, LINE - 1))
+        until(lambda: three.now(1)["durable"] == three.now(1)["memory"], "the leader's own write")
+        disk_of[three].freeze()
+        for _ in range(20):  # these take every write that may be in flight
+            run(three, "append", "--quiet", data=b"short\n")
+        append(three, 1, 2, "during")
+        disk_of[three].thaw()
+
+
 def full_disk_restarts(cluster):
     one, _, three = cluster.nodes
     with disks(cluster, [three], 64) as disk_of:
@@ -215,6 +230,7 @@ def readers_say_what_they_miss(cluster):
 
 TESTS = [
     ("a host goes on while the disk of its leader hangs", leaders_disk_hangs, settings()),
+    ("a host goes on if its leader's disk stops late in a segment", leaders_disk_hangs_late_in_a_segment, settings()),
     ("a host goes on with a full disk, also after a restart", full_disk_restarts, settings()),
     ("a host uses a log that is created while its disk hangs", created_on_hung_disk, settings()),
     ("a host uses a log that is created while its disk is full", created_on_full_disk, settings()),
