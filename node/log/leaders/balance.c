@@ -245,7 +245,7 @@ static void balance_spread(struct node_log *log, enum fitness_rank own)
     /* A voter that suspects one of its links will know within a few ticks. */
     if (!leat_has_lasted(&log->leading.preferred_ns, target >= 0, log->env->now_ns,
                          log->env->config->placement.balance_after_ns) ||
-        logs->walks.transfers_left == 0 ||
+        target < 0 || logs->walks.transfers_left == 0 ||
         (fitness_flags(log, (unsigned)target) & LEAT_FITNESS_TESTING) ||
         (fitness_rank(log, (unsigned)target) == own &&
          (balance_sees_fault(log) || balance_spares_hosts(log, (unsigned)target))))
