@@ -298,8 +298,10 @@ int log_make_room(struct node_log *log, unsigned type, uint64_t exact, uint64_t 
     uint64_t end = log->chain.position + log_append_span(log, frame_bytes);
     if (type != LEAT_FRAME_TERM && ((end > log->leading.append_limit && type != LEAT_FRAME_TRIM &&
                                      type != LEAT_FRAME_TIER && type != LEAT_FRAME_CONFIG) ||
-                                    end > log_arena_limit(log) || !log_has_pages(log, end)))
+                                    end > log_arena_limit(log) || !log_has_pages(log, end))) {
+        log->leading.full_pos = log->chain.position;
         return LEAT_EAGAIN;
+    }
     LEAT_ASSERT(end <= log_arena_limit(log) + NODE_ARENA_RESERVE_BYTES);
     uint64_t room = leat_segment_room(&log->shape, log->chain.position);
     if (!at_segment_base(log, log->chain.position) && exact + spare > room)

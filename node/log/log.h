@@ -208,6 +208,7 @@ struct log_leading {
     uint32_t transfer_tries;   /* and how often */
     uint64_t preferred_ns;     /* since when the preferred leader could take over; 0: it cannot */
     uint32_t predecessor_id;   /* the last other node that has led it; 0: none */
+    uint64_t full_pos;         /* its end when an append last found no room */
     uint64_t spared_pos;       /* its end when the balancer last left it here for the hosts' sake */
     uint64_t unfit_ns;         /* since when a better voter could take over */
     uint32_t unfit_term;       /* in which it has tried a transfer for that reason */

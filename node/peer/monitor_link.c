@@ -151,6 +151,14 @@ void monitor_judge_link(struct peer_table *peers, unsigned index)
     monitor->measured = leat_meter_estimate(&monitor->meter, &monitor->health, peers->env->now_ns);
     monitor->link =
         report ? leat_estimate_worse(monitor->measured, report->link) : monitor->measured;
+    /* FT17. A round trip includes a wait that the other end has timed. If their clocks differ in
+     * rate, as while one is slewed, it is too long at one end and too short at the other. */
+    if (report && peer->wire_version >= LEAT_WIRE_VERSION_TIMES) {
+        monitor->both &= (uint16_t)((inbound & outbound) | ~(unsigned)LEAT_TROUBLE_LATE);
+        if (!(monitor->both & LEAT_TROUBLE_AVOID))
+            monitor->link.least_us =
+                (uint32_t)least(monitor->measured.least_us, report->link.least_us);
+    }
     monitor->link.is_troubled = monitor->both & LEAT_TROUBLE_AVOID;
     if (monitor->both & LEAT_TROUBLE_CUT)
         monitor->link = LEAT_NO_WAY;

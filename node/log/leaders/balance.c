@@ -143,18 +143,17 @@ static bool balance_unfit(struct node_log *log)
 static bool balance_disk_blocks(const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
+    const struct node_verdict *disk = &log->env->disk;
     uint64_t unwritten_bytes = core->memory_pos - core->durable_pos;
-    /* A write that hangs also keeps its unsealed segment in the arena. */
-    uint64_t held_pos = log->env->disk.hangs ? log->needed_from : core->durable_pos;
-    bool is_behind = core->memory_pos > held_pos + log->arena.arena_bytes / 2 &&
-                     core->commit_d - core->durable_pos > unwritten_bytes / 2;
-    /* FT14. As a follower's, this host would be held to the disk's rate too, unless that hangs. */
-    if (is_behind && fitness_serves_itself(log, log->env->self))
-        is_behind = log->env->disk.hangs &&
-                    core->memory_pos + core->config.window_bytes >= log_arena_limit(log);
-    if (is_behind)
+    if (disk->lacks_space && leat_storage_lacks_space(log->env->storage, log->index))
         return true;
-    return log->env->disk.lacks_space && leat_storage_lacks_space(log->env->storage, log->index);
+    if (core->commit_d - core->durable_pos <= unwritten_bytes / 2)
+        return false;
+    if (disk->hangs && log->leading.full_pos == log->chain.position)
+        return true;
+    /* FT14: as a follower's, this host would be held to the disk's rate too. */
+    return unwritten_bytes > log->arena.arena_bytes / 2 &&
+           !fitness_serves_itself(log, log->env->self);
 }
 
 static bool balance_disk_hangs(const struct node_log *log, struct fitness own)
