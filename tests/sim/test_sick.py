@@ -87,9 +87,9 @@ def before_the_balancer(_):
     assert not counts["leads"] and counts["changes"] == 1
 
 
-def backlog(_):
+def backlog(_, sick_mbit):
     """The port needs seconds for what is in flight, so no transfer ends in time, and the leader steps down."""
-    counts = run("slow_sending", sick_mbit=5, sick_record_bytes=32000, rack_timers=0, sick_ms=6500)
+    counts = run("slow_sending", sick_mbit=sick_mbit, sick_record_bytes=32000, rack_timers=0, sick_ms=6500)
     assert not counts["leads"] and counts["changes"] == 1 and counts["rate"] > 0
 
 
@@ -146,7 +146,7 @@ CASES = [
     (everyone, {"fault": "slow_sending", "sick_mbit": 100}),
     (everyone, {"fault": "lossy_port", "sick_loss_ppm": 50000}),
     (everyone, {"fault": "slow_disk"}),
-    (backlog, {}),
+    *((backlog, {"sick_mbit": mbit}) for mbit in (5, 3)),
     (placed_by_hand, {}),
     (relay_dies, {}),
     (relapse, {}),
