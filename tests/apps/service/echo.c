@@ -84,6 +84,7 @@ static void serve(const char *name, bool takes_runs)
          takes_runs ? &run : NULL},
         callers};
     struct leat_input input;
+    bool serves = false;
     int rc = leat_server_open(&options.runs.base, &server);
     require(rc == LEAT_OK, leat_error_text(rc));
     signal(SIGTERM, stop);
@@ -95,7 +96,12 @@ static void serve(const char *name, bool takes_runs)
         }
         if ((input.kind == LEAT_INPUT_COMMAND || input.kind == LEAT_INPUT_QUERY) && !takes_runs)
             apply(input.data, input.length, input.session);
-        if (input.kind == LEAT_INPUT_ROLE && input.code == LEAT_SERVER_STANDBY)
+        if (input.kind != LEAT_INPUT_ROLE)
+            continue;
+        /* A process may be the publisher before it has been told that it stands by. */
+        bool has_served = serves;
+        serves = input.code == LEAT_SERVER_STANDBY || input.code == LEAT_SERVER_PUBLISHER;
+        if (serves && !has_served)
             puts("serves");
     }
     require(rc == LEAT_EEND, input.data);
