@@ -113,9 +113,10 @@ static void count_and_print(const struct drawn_sickness *sickness, unsigned firs
     uint64_t step_ns = counted_ns(sickness), span_ns = 0, appends = 0;
     (void)sick_run_for(100 * SIM_MS, draw.in_flight, 100 * SIM_US);
     sick_load.time_count = 0;
-    for (; span_ns < COUNTED_NS_MAX && appends < COUNTED_BATCHES * draw.in_flight;
-         span_ns += step_ns)
+    do {
         appends += sick_run_for(step_ns, draw.in_flight, 100 * SIM_US);
+        span_ns += step_ns;
+    } while (span_ns < COUNTED_NS_MAX && appends < COUNTED_BATCHES * draw.in_flight);
     qsort(sick_load.times_us, sick_load.time_count, sizeof(sick_load.times_us[0]), time_order);
     printf("cures: {\"rate\": %" PRIu64 ", \"median_us\": %u, \"changes\": %" PRIu64
            ", \"first_leader\": %u, \"leader\": %d, \"host\": %u, \"rack_timers\": %" PRIu64
