@@ -3,6 +3,8 @@
  * The metrics of services. Each scrape reads those whose last log this node leads, so a long
  * compaction does not make them stale. The metrics' thread. Tests: tests/apps/test_service_cli.py.
  */
+#include <inttypes.h>
+#include <math.h>
 #include <stdlib.h>
 
 #include "base/system/http.h"
@@ -20,13 +22,33 @@ static const struct {
     {"leat_service_diverged", "1 while the service is halted because its outputs differ"},
     {"leat_service_snapshots", "Snapshots that the service has"},
     {"leat_service_snapshot_age_seconds", "Age of the last command in the newest snapshot, or 0"},
+    {"leat_service_busy_ratio", "The share of the last 10 s in which the answering process worked"},
+    {"leat_service_handler_seconds", "The mean time to apply a command, in the last 10 s"},
+    {"leat_service_latency_p50_seconds",
+     "From a command's log time to its reply: the median of the last 10 s"},
+    {"leat_service_latency_p99_seconds", "The 99th percentile of that latency"},
+    {"leat_service_latency_max_seconds", "The longest of those latencies"},
 };
 #define GAUGES (sizeof(gauges) / sizeof(gauges[0]))
+
+/* Each process counts for itself, so that a counter never falls when another one takes over. */
+struct counts {
+    uint64_t process; /* 0: none */
+    uint64_t values[2];
+};
+
+static const struct {
+    const char *name, *help;
+} counters[] = {
+    {"leat_service_commands_total", "Commands that the process has taken while it served"},
+    {"leat_service_rejections_total", "Those of them that were rejected"},
+};
 
 struct sample {
     const char *name;
     bool has_values;
-    double values[GAUGES];
+    double values[GAUGES]; /* NAN: there is none */
+    struct counts counts[CONTROL_MEMBERS];
     bool problems[SURVEY_PROBLEMS];
 };
 
@@ -49,21 +71,49 @@ static bool is_led_here(const char *socket, const struct listed_service *service
     return keeper_leads(socket, log);
 }
 
+static double seconds_of(uint64_t ns)
+{
+    return ns != 0 ? (double)ns / 1e9 : (double)NAN;
+}
+
 static struct sample sample_take(const char *socket, const struct listed_service *service)
 {
     static struct survey survey;
     const struct control *control = &survey.store.control;
+    const struct figures *figures = &survey.figures;
     int rc = survey_take(&survey, socket, service, SECOND);
     struct sample sample = {
         .name = service->name,
         .has_values = rc == LEAT_OK,
         .values = {(double)survey.processes, (double)survey.lag_ns / 1e9, (double)survey.offset,
                    (double)survey.version, control->halt.kind == FAULT_DIFFERENCE,
-                   (double)control->snapshot_count, (double)survey.snapshot_age_ns / 1e9}};
+                   (double)control->snapshot_count, (double)survey.snapshot_age_ns / 1e9,
+                   figures->flags != 0 ? figures->busy_permille / 1e3 : (double)NAN,
+                   seconds_of(figures->handler_ns), seconds_of(figures->p50_us * 1000ull),
+                   seconds_of(figures->p99_us * 1000ull), seconds_of(figures->max_us * 1000ull)}};
+    for (unsigned i = 0; i < CONTROL_MEMBERS && rc == LEAT_OK; i++) {
+        const struct member *member = &control->members[i];
+        if (survey_process_runs(&survey, member) &&
+            (member_measures(member) || member->figures.commands > 0))
+            sample.counts[i] =
+                (struct counts){member->id, {member->figures.commands, member->figures.rejections}};
+    }
     for (unsigned i = 0; i < SURVEY_PROBLEMS; i++)
         sample.problems[i] = survey.problems[i][0] != 0;
     store_close(&survey.store);
     return sample;
+}
+
+static void counter_write(const struct sample *samples, size_t count, size_t k, FILE *out)
+{
+    leat_metric_family(out, counters[k].name, counters[k].help);
+    for (size_t i = 0; i < count * CONTROL_MEMBERS; i++) {
+        const struct sample *sample = &samples[i / CONTROL_MEMBERS];
+        const struct counts *counts = &sample->counts[i % CONTROL_MEMBERS];
+        if (counts->process != 0)
+            (void)fprintf(out, "%s{service=\"%s\",process=\"%016" PRIx64 "\"} %" PRIu64 "\n",
+                          counters[k].name, sample->name, counts->process, counts->values[k]);
+    }
 }
 
 static void samples_write(const struct sample *samples, size_t count, FILE *out)
@@ -72,10 +122,14 @@ static void samples_write(const struct sample *samples, size_t count, FILE *out)
         leat_metric_family(out, gauges[k].name, gauges[k].help);
         for (size_t i = 0; i < count; i++) {
             if (samples[i].has_values)
-                (void)fprintf(out, "%s{service=\"%s\"} %.15g\n", gauges[k].name, samples[i].name,
-                              samples[i].values[k]);
+                (void)fprintf(out,
+                              isnan(samples[i].values[k]) ? "%s{service=\"%s\"} NaN\n"
+                                                          : "%s{service=\"%s\"} %.15g\n",
+                              gauges[k].name, samples[i].name, samples[i].values[k]);
         }
     }
+    for (size_t k = 0; k < sizeof(counters) / sizeof(counters[0]); k++)
+        counter_write(samples, count, k, out);
     leat_metric_family(out, "leat_service_problem", "1 while leat health reports this problem");
     for (size_t i = 0; i < count; i++) {
         for (unsigned k = 0; k < SURVEY_PROBLEMS; k++)

@@ -19,6 +19,14 @@ groups:
           summary: "Service {{ $labels.service }} has the problem {{ $labels.problem }}."
           action: "Run leat service info, which names the cause."
 
+      - alert: LeatServiceSaturated
+        expr: max by (job, service) (leat_service_busy_ratio) >= 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Service {{ $labels.service }} is busy for {{ $value | humanizePercentage }} of the time."
+          action: "Run leat service info. Make its handler faster, or divide its work among several services."
+
       - alert: LeatServiceWithoutStandby
         expr: max by (job, service) (leat_service_processes) < 2
         for: 10m

@@ -371,7 +371,13 @@ service-operations.md has the procedures.
 
 *service info* _NAME_
 	Also shows the settings, the next offsets _commands_ and _outputs_, and the arrays _processes_,
-	_snapshots_, _skipped_ and _void_output_.
+	_snapshots_, _skipped_ and _void_output_. Those offsets count keepalives too.
+
+	The service and each process have these figures, which are null if they are not known:
+	served_commands and rejections since a process serves, and for the last 10 s commands_per_second,
+	rejections_per_second, latency_p50_ns, latency_p99_ns, latency_max_ns, handler_ns and
+	busy_percent. _saturated_ is true from 90% on. A latency runs from a command's arrival at the
+	leader until a process has its reply. The figures need format 2, and processes of release 0.6.
 
 *service call* _NAME_ [_COMMAND_] [*--raw*] [*--timeout* _TIME_] [*--gateways* _LIST_]
 	Sends _COMMAND_, or each line of stdin, and prints each reply. With *--raw*, all of stdin is one
@@ -403,6 +409,21 @@ service-operations.md has the procedures.
 	Each event is one line: LF and CR are printed as \\n and \\r, and a tab in a key as \\t. A
 	terminal also gets other control characters escaped. *--json* gives the exact bytes.
 
+*service history* _NAME_ [_FILTER_]... [*-n*|*--last* _N_] [*-f*|*--follow*] [*--count* _N_]
+	Lists the commands, each with its offset, time, uid, session, outcome and reply. A remote caller's
+	uid is that of its login. *-n* prints the last _N_ that match. A _FILTER_ is *--from* _WHERE_ or
+	*--to* _WHERE_ (an offset or a time, inclusive), *--user* _UID_, *--session* _ID_, *--rejected*, or
+	*--match* _TEXT_, which the command or the reply must contain.
+
+	The outcome is *reply*, *rejection*, *too-big*, *direct* (the reply is not logged), *none* (a
+	plain record got no reply), *ignored* (the call was not applied), *pending*, or *gone* (the output
+	is trimmed or lost). It waits up to 2 s for pending replies, and with *-f* for as long as it takes.
+	It exits with 1 if commands are trimmed ahead of it, or if output that it has read becomes void.
+
+	Each command is one line, with at most 200 bytes of it and of its reply, quoted and escaped.
+	*--json* prints offset, time_ns, uid (null if it is not known), session (0 for a plain record),
+	outcome, and the exact key, command and reply. A name ends in \_base64 if the bytes are not UTF-8.
+
 *service sessions* _NAME_ [*--timeout* _TIME_]
 	Lists the open sessions. *--json* prints _sessions_, each with session, uid, calls, opened_ns,
 	heard_ns, timeout_ns, remote, and label or label_base64.
@@ -432,10 +453,14 @@ service-operations.md has the procedures.
 	Ends a halt, or clears the problem _differed_.
 	*--accept-loss* declares the output void that contradicts the commands.
 
-*service replay* _NAME_ [*--from-snapshot* _OFFSET_] [*--backup* _DIR_ [*--key-file* _FILE_]] -- _PROGRAM_ [_ARGUMENT_...]
+*service replay* _NAME_ [*--from-snapshot* _OFFSET_] [*--backup* _DIR_ [*--key-file* _FILE_]] [*--history* [_FILTER_]...] -- _PROGRAM_ [_ARGUMENT_...]
 	Runs _PROGRAM_ on the stored commands. It exits with 1 if an output differs or the program ends
 	early. *--json* prints commands, first_offset, equal, trimmed and unpublished. A failure adds
 	offset and command, and a difference also output_offset, published and replayed.
+	_commands_ counts keepalives too, like the offsets, and _replayed_commands_ does not.
+
+	*--history* first prints each command with the program's reply, as *service history* does. That
+	includes direct replies. It and _replayed_commands_ need a program with libleat-service 0.6.
 
 *service rm* _NAME_ [*--yes*]
 	Deletes a service and its history.
@@ -522,10 +547,14 @@ resumes the wait.
 	node that restarts.
 
 	RECORDS/S and BYTES/S are what the log commits, through any node. Bytes include headers and
-	padding. Of a service, they count its commands. COMMIT is the mean time from an append to its
+	padding. Of a service, they count its commands and keepalives. COMMIT is the mean time from an append to its
 	durable commit, in the slowest partition. REPL LAG is what the slowest follower lacks. LAG is
 	the records that the slowest group or consumer has not read, or the time that a service's
-	slowest process is behind.
+	slowest process is behind. STATE is the row's worst problem, or else _saturated_ for a service that
+	is busy for 90% of the time.
+
+	Running services also have a line with the figures of *service info*, the busiest first. A
+	terminal needs 20 lines for those.
 
 	A dash means that there is no such figure, or that it is unknown. A star marks a figure of which
 	a part is unknown. A narrow terminal omits BYTES/S and then REPL LAG, and shortens long names.
@@ -544,7 +573,7 @@ resumes the wait.
 	node N, which is _relay_ in JSON. A tilde marks a word that the terminal's edge has cut.
 
 	With *--json*, or if stdout is no terminal, it measures for one interval and prints that. The
-	object has _node_, _logs_, _interval_ns_, _total_, _problems_, _warnings_, _nodes_ and _rows_.
+	object has _node_, _logs_, _interval_ns_, _total_, _problems_, _warnings_, _nodes_, _services_ and _rows_.
 	An unknown figure is null, and _partial_ names those with a star.
 
 	*--listen* serves a read-only web page instead, without authentication. The default _ADDRESS_

@@ -20,6 +20,8 @@ static int act_reply(struct machine *machine, struct span value, int16_t error)
         !queue_make_room(&machine->reply, value.length + 1))
         return out_of_memory(machine);
     span_put(machine->reply.bytes, value);
+    if (error != LEAT_OK && machine->reply_error == LEAT_OK)
+        machine->rejections++;
     machine->has_reply = true;
     machine->reply_error = error;
     machine->reply_value = (struct span){machine->reply.bytes, value.length};

@@ -38,11 +38,28 @@ struct progress {
 /* Work that can kill a process, for example by a memory limit (SC3). */
 enum attempt { ATTEMPT_NONE, ATTEMPT_TAKE, ATTEMPT_LOAD };
 
+enum figures_flag {
+    FIGURES_MEASURED = 1,  /* it serves, and is newer than release 0.5 */
+    FIGURES_HAS_RINGS = 2, /* it gives direct replies */
+};
+
+/* What a process has measured (protocol/figures.h). */
+struct figures {
+    uint64_t commands, rejections; /* in all the time that it has served */
+    uint32_t flags;
+    uint32_t lag_us; /* as member.lag_ns, but not in steps of a beat */
+    /* Of the last ten seconds: */
+    uint64_t handler_ns;                   /* the mean for a command; 0: there was none */
+    uint32_t command_rate, rejection_rate; /* in tenths per second */
+    uint32_t busy_permille;
+    uint32_t p50_us, p99_us, max_us; /* from a command's log time to its reply; 0: not known */
+};
+
 struct member {
     uint64_t id;      /* 0: the slot is free */
     uint64_t seen_ns; /* log time of its last report; stored as 0 in that report */
     uint64_t offset;  /* of the command that it applies now, or next */
-    uint64_t lag_ns;  /* for how long a command has been waiting for it, at least */
+    uint64_t lag_ns;  /* for how long a command has been waiting for it, in whole beats */
     uint64_t version, version_max;
     uint32_t sessions, timers;
     uint32_t pid;
@@ -57,7 +74,8 @@ struct member {
     uint64_t base_offset; /* of the snapshot that it loads or has loaded; 0: the empty state */
     uint8_t attempt;      /* enum attempt */
     uint8_t is_disputing; /* its output differs, and it waits for the others' reports (SC2) */
-    uint8_t reserved[62];
+    uint8_t reserved[6];
+    struct figures figures;
 };
 
 enum suspicion {

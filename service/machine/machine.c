@@ -211,14 +211,23 @@ static int give_record(struct machine *machine, struct leat_input *input, uint32
     return 1;
 }
 
+static int refuse_command(struct machine *machine, struct span reason)
+{
+    machine->rejections++;
+    if (machine->observe)
+        machine->observe(machine, LEAT_EREJECTED, reason);
+    return answer(machine, LEAT_EREJECTED, reason);
+}
+
 static int give_command(struct machine *machine, struct leat_input *input, struct session *session)
 {
     machine->caller = session;
+    machine->commands++;
     if (is_skipped(machine, 0, 0))
-        return answer(machine, LEAT_EREJECTED, (struct span){SKIPPED, sizeof(SKIPPED) - 1});
+        return refuse_command(machine, (struct span){SKIPPED, sizeof(SKIPPED) - 1});
     if (machine->command.deadline_ns != 0 &&
         machine->progress.time_ns > machine->command.deadline_ns)
-        return answer(machine, LEAT_EREJECTED, (struct span){LATE, sizeof(LATE) - 1});
+        return refuse_command(machine, (struct span){LATE, sizeof(LATE) - 1});
     return give_record(machine, input, LEAT_INPUT_COMMAND, session);
 }
 
@@ -528,6 +537,8 @@ static inline int end_input(struct machine *machine)
 
 int machine_end_input(struct machine *machine)
 {
+    if (machine->observe && machine->error == LEAT_OK && machine->input_kind == LEAT_INPUT_COMMAND)
+        machine->observe(machine, machine->reply_error, machine->reply_value);
     return machine->error != LEAT_OK ? machine->error : end_input(machine);
 }
 
@@ -577,6 +588,7 @@ __attribute__((flatten)) int machine_next_call(struct machine *machine,
     if (session_is_remote(session))
         session->remote.call_distance = command->offset - session->number;
     count_command(machine);
+    machine->commands++;
     begin_input(machine, LEAT_INPUT_COMMAND);
     return LEAT_OK;
 }

@@ -57,6 +57,9 @@ struct machine {
     struct direct direct;
     uint64_t kept_bytes; /* of all sessions */
     /* For the driver: */
+    uint64_t commands, rejections; /* since the process began; sessions' records do not count */
+    /* If set, it learns of each command that has ended, unless machine_next_call ends that. */
+    void (*observe)(struct machine *machine, int16_t error, struct span reply);
     uint64_t rings_begun;
     uint64_t old_caller_pos; /* the outbox below may be meant for a caller that cannot read runs */
 

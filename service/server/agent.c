@@ -45,6 +45,9 @@ static int survey(struct agent *agent)
         agent->lag_since_ns = now_ns;
     }
     agent->report.member.lag_ns = now_ns - agent->lag_since_ns;
+    uint64_t lag_us = meter_lag_ns(&agent->meter) / 1000;
+    agent->report.member.figures.lag_us =
+        server_offset(agent->server) < command_end ? saturated_32(lag_us) : 0;
     if (is_within_jump(&store->control.amendments, output_end, &needed_offset))
         fault_of_lost_output(&agent->report.fault, output_end, needed_offset);
     else if (command_end < agent->status.progress.offset ||
@@ -163,6 +166,7 @@ int agent_open(struct agent *agent, struct leat_server *server,
                               .version_max = server->first.version_max,
                               .pid = (uint32_t)getpid(),
                               .takes_snapshots = server->has_snapshots};
+    meter_set_clock(&agent->meter, 0, 0);
     (void)gethostname(member->host, sizeof(member->host) - 1);
     agent->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int rc = agent->wake >= 0 ? store_open(store, &attach, options->name, STEP_NS) : LEAT_ESYSTEM;

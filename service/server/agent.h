@@ -12,6 +12,7 @@
 
 #include "protocol/snapshots.h"
 #include "protocol/states.h"
+#include "server/meter.h"
 #include "server/server_private.h"
 
 struct status {
@@ -64,6 +65,7 @@ struct agent {
 
     atomic_bool has_instructions, is_closing;
     const struct leat_server *server; /* for its atomic and constant fields */
+    struct meter meter;
     int wake, program_wake;
     pid_t pid; /* 0: the thread does not run */
     pthread_t thread;

@@ -250,6 +250,8 @@ static int take_command(struct live *live)
     if (is_verified) {
         live->draining.due_pos = machine->outbox.tail_pos + BATCH_BYTES;
         live->draining.has_copy = false;
+        if (live->agent.meter.began_ns == 0)
+            meter_begin(&live->agent.meter, machine->command.time_ns);
         machine_begin(machine);
         return DRIVER_BEGAN;
     }
@@ -291,8 +293,10 @@ static int pump(struct live *live)
     struct leat_result results[RESULTS];
     int count;
     live->due_ns = UINT64_MAX;
-    output_send(live);
     live->now_ns = system_now_ns();
+    meter_pass(&live->agent.meter, &live->server.first, live->now_ns,
+               live->status.state == PROCESS_SERVING, live->reading == READING_BEHIND);
+    output_send(live);
     rings_step(live);
     do {
         count = leat_poll(live->client, results, RESULTS);
@@ -355,6 +359,7 @@ static int live_drain(struct leat_server *server)
         system_sleep(live->descriptor, -1, MILLISECOND);
     }
     draining->moved_ns = 0;
+    meter_begin(&live->agent.meter, server->first.command.time_ns);
     draining->due_pos =
         outbox->tail_pos + (queue_bytes(outbox) < OUTBOX_BYTES ? BATCH_BYTES : OUTBOX_BYTES);
     return 1;
@@ -461,6 +466,7 @@ static int live_next(struct leat_server *server, struct leat_input *input)
         if (rc != 0)
             return rc;
         if (is_armed && !live->has_worked) {
+            meter_rest(&live->agent.meter, live->now_ns, live->reading == READING_BEHIND);
             if (server->deadline_ns == 0)
                 server->deadline_ns = time_after(live->now_ns, server->timeout_ns);
             if (live->now_ns >= server->deadline_ns || !live_sleep(live))

@@ -114,6 +114,8 @@ int agent_report(struct agent *agent)
     struct store *store = &agent->store;
     struct member *member = &agent->report.member;
     describe_member(agent);
+    meter_describe(&agent->meter, member, agent->status.has_rings);
+    uint64_t asked_ns = system_now_ns();
     int rc = control_change(store, report, agent);
     uint64_t now_ns = system_now_ns();
     agent->report_ns = now_ns + MEMBER_BEAT_NS;
@@ -121,6 +123,7 @@ int agent_report(struct agent *agent)
     agent->reported_timer_ns = agent->report.timer_ns;
     if (rc != LEAT_OK)
         return rc;
+    meter_set_clock(&agent->meter, store->control_time_ns, asked_ns);
     if (agent->reported_ns == 0 || now_ns >= agent->reported_ns + UNSTEADY_NS)
         agent->steady_ns = now_ns + MEMBER_LIFE_NS;
     agent->reported_ns = now_ns;

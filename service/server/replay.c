@@ -16,29 +16,69 @@
 struct replay {
     struct leat_server server;
     struct replay_report *report;
+    struct replay_extension *extension; /* NULL: the tool is older */
+    int history;                        /* the extension's pipe, if machine.observe is set */
     struct leat_reader *commands, *outputs;
     uint64_t output_end;
     struct store store;
 };
 
-static struct replay_report *report_map(void)
+static struct replay_report *report_map(bool *ret_is_extended)
 {
     const char *path = secure_getenv(REPORT_VARIABLE);
     int file = path ? open(path, O_RDWR | O_CLOEXEC) : -1;
     void *bytes = MAP_FAILED;
     if (file < 0)
         return NULL;
-    if (lseek(file, 0, SEEK_END) >= (off_t)sizeof(struct replay_report))
-        bytes =
-            mmap(NULL, sizeof(struct replay_report), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    off_t length = lseek(file, 0, SEEK_END);
+    *ret_is_extended = length >= (off_t)sizeof(struct replay_file);
+    if (length >= (off_t)sizeof(struct replay_report))
+        bytes = mmap(NULL, sizeof(struct replay_file), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
     close(file);
     return bytes != MAP_FAILED ? bytes : NULL;
+}
+
+/* Nothing is buffered, so the tool has every earlier command when the program crashes or pauses. */
+static void history_write(struct machine *machine, int16_t error, struct span reply)
+{
+    const struct replay *replay =
+        (const struct replay *)((const char *)machine - offsetof(struct replay, server.first));
+    const struct command *command = &machine->command;
+    const struct session *caller = machine->caller;
+    const struct replayed_command head = {.offset = command->offset,
+                                          .time_ns = command->time_ns,
+                                          .session = caller ? caller->id : 0,
+                                          .user = caller ? (uint32_t)caller->user : 0,
+                                          .error = error,
+                                          .has_key = command->key.data != NULL,
+                                          .has_reply = caller || reply.data,
+                                          .key_bytes = (uint32_t)command->key.length,
+                                          .command_bytes = (uint32_t)command->value.length,
+                                          .reply_bytes = (uint32_t)reply.length};
+    const struct span parts[] = {{&head, sizeof(head)}, command->key, command->value, reply};
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+        (void)image_write(replay->history, parts[i]); /* it fails only if the tool has gone */
+}
+
+static int extension_open(struct replay *replay)
+{
+    struct replay_extension *extension = &((struct replay_file *)replay->report)->extension;
+    replay->extension = extension;
+    extension->is_known = 1;
+    if (!extension->history_path[0])
+        return LEAT_OK;
+    replay->history = open(extension->history_path, O_WRONLY | O_CLOEXEC);
+    if (replay->history < 0)
+        return server_explain(&replay->server, LEAT_ESYSTEM, "cannot open the pipe for --history");
+    replay->server.first.observe = history_write;
+    return LEAT_OK;
 }
 
 static int replay_open(struct leat_server *server, const struct leat_server_options *options)
 {
     struct replay *replay = (struct replay *)server;
-    struct replay_report *report = replay->report = report_map();
+    bool is_extended = false;
+    struct replay_report *report = replay->report = report_map(&is_extended);
     if (!report || report->format != REPORT_FORMAT)
         return server_explain(server, LEAT_EINVAL,
                               "$" REPORT_VARIABLE
@@ -54,6 +94,8 @@ static int replay_open(struct leat_server *server, const struct leat_server_opti
     int rc = store_open(&replay->store, &attach, report->name, REPLAY_STEP_NS);
     if (rc != LEAT_OK)
         return server_explain(server, rc, store_why(&replay->store, rc));
+    if (is_extended && (rc = extension_open(replay)) != LEAT_OK)
+        return rc;
     report->state = REPORT_RUNNING;
     server->trace = &report->fault;
     return LEAT_OK;
@@ -166,6 +208,8 @@ static int replay_next(struct leat_server *server, struct leat_input *input)
     if ((rc = replay_drain(server)) < 0)
         return rc;
     report->offset = machine->progress.offset;
+    if (replay->extension)
+        replay->extension->commands = machine->commands;
     if (report->offset >= report->end_offset) {
         if (outbox_offset(machine) >= replay->output_end)
             return server_explain(server, LEAT_EEND, "the replay is complete");
@@ -206,8 +250,10 @@ static void replay_close(struct leat_server *server)
     leat_reader_close(replay->commands);
     leat_reader_close(replay->outputs);
     store_close(&replay->store);
+    if (server->first.observe)
+        close(replay->history);
     if (replay->report)
-        munmap(replay->report, sizeof(*replay->report));
+        munmap(replay->report, sizeof(struct replay_file));
 }
 
 const struct driver replay_driver = {.server_bytes = sizeof(struct replay),

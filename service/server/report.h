@@ -2,6 +2,7 @@
  *
  * `leat service replay` creates a file with this struct, and names it in the environment of the
  * user's program. The library maps the file, so it shows the offset even after a crash.
+ * The tool and the library may be of different releases. Release 0.5 has only the first struct.
  */
 #ifndef LEAT_SERVICE_REPORT_H
 #define LEAT_SERVICE_REPORT_H
@@ -31,6 +32,29 @@ struct replay_report {
     uint64_t equal, trimmed, unpublished;      /* outputs; only the first kind was compared */
     struct fault fault;                        /* its text explains every error */
     struct report_output published, replayed;  /* LEAT_EDIFFERS */
+};
+
+/* It follows the report, if the file is long enough. */
+struct replay_extension {
+    /* From the tool: */
+    char history_path[64]; /* of a named pipe, which gets each command; empty: none */
+    /* From the library: */
+    uint64_t is_known; /* 1 */
+    uint64_t commands; /* without the other records */
+};
+
+struct replay_file {
+    struct replay_report report;
+    struct replay_extension extension;
+};
+
+/* In that pipe, the key, the command and the reply follow it. */
+struct replayed_command {
+    uint64_t offset, time_ns, session;
+    uint32_t user;
+    int16_t error;
+    uint8_t has_key, has_reply;
+    uint32_t key_bytes, command_bytes, reply_bytes, reserved;
 };
 
 #endif

@@ -113,6 +113,7 @@ static void control_judge(struct survey *survey)
 {
     const struct control *control = &survey->store.control;
     const struct progress newest = control_newest(control).progress;
+    bool runs[CONTROL_MEMBERS];
     survey->now_ns = store_now_ns(&survey->store);
     survey->format = greater(control->format, 1);
     survey->offset = newest.offset;
@@ -123,7 +124,8 @@ static void control_judge(struct survey *survey)
         const struct member *member = &control->members[i];
         survey->offset = greater(survey->offset, member->offset);
         survey->version = greater(survey->version, member->version);
-        if (!survey_process_runs(survey, member))
+        runs[i] = survey_process_runs(survey, member);
+        if (!runs[i])
             continue;
         if (member->progress.format != 0) /* the step to format 2 may have been interrupted */
             survey->format = member->progress.format;
@@ -135,12 +137,13 @@ static void control_judge(struct survey *survey)
                  "leat service sessions",
                  SESSIONS_MAX);
         if (member->lag_ns >= SURVEY_LAG_NS && !is_relieved(survey, member) &&
-            (member->lag_ns >= survey->lag_ns || !survey->problems[PROBLEM_LAGGING][0]))
+            (member_lag_ns(member) >= survey->lag_ns || !survey->problems[PROBLEM_LAGGING][0]))
             NOTE(survey, PROBLEM_LAGGING,
                  "process %" PRIu32 " on %s is at offset %" PRIu64 ", and %llu s behind",
-                 member->pid, member->host, member->offset, member->lag_ns / SECOND);
-        survey->lag_ns = greater(survey->lag_ns, member->lag_ns);
+                 member->pid, member->host, member->offset, member_lag_ns(member) / SECOND);
+        survey->lag_ns = greater(survey->lag_ns, member_lag_ns(member));
     }
+    survey->figures = service_figures(control, runs);
     faults_note(survey);
 }
 

@@ -6,6 +6,7 @@
 #ifndef LEAT_SERVICE_SURVEY_H
 #define LEAT_SERVICE_SURVEY_H
 
+#include "protocol/figures.h"
 #include "store/store.h"
 
 #define SURVEY_LAG_NS (5 * SECOND) /* a process lags if a command has waited so long for it */
@@ -39,6 +40,7 @@ struct survey {
     uint64_t processes, loading, version;
     uint64_t offset; /* the highest that any process has reported */
     uint64_t lag_ns; /* of the slowest running process */
+    struct figures figures;
     uint64_t snapshot_age_ns;
     uint64_t format;                                        /* that is in force */
     const struct fault *faults[SURVEY_PROBLEMS];            /* behind a problem, or NULL */

@@ -83,7 +83,7 @@ def a_service_lives(cluster: Cluster) -> None:
 
     before = info(node)
     equal(replay(node), {"commands": before["commands"], "first_offset": 0, "equal": before["outputs"], "trimmed": 0,
-                         "unpublished": 0})
+                         "unpublished": 0, "replayed_commands": 6})
     found = replay(node, flaw="differs", code=1)
     equal([found[part]["data"] for part in ("command", "published", "replayed")], ["13", "18", "19"])
     equal([replay(node, flaw=flaw, code=1)["offset"] for flaw in ("crashes", "fails")], [found["offset"]] * 2)
@@ -136,10 +136,16 @@ def faults_are_shown_and_mended(cluster: Cluster) -> None:
     run(node, "service", "skip", "s", offset := problem(node, "failed")["offset"])
     serve(node, "unsaved")
     equal((caller.wait(60 * PATIENCE), info(node)["skipped"], call(node, 13)), (1, [{"offset": offset}], "13\n"))
+
+    def scrape() -> str:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{address}/metrics") as answer:
+            return str(answer.read().decode())
+    speed = (r'commands_total{service="s",process="\w{16}"} [1-9]', r'busy_ratio{service="s"} [01]',
+             r'handler_seconds{service="s"} \d', r'latency_p99_seconds{service="s"} \d')
+    until(lambda: all(re.search("\nleat_service_" + line, scrape()) for line in speed), "the speed in the metrics")
     wrong = serve(node, "differs")
     check(f"process {wrong.pid}" in problem(node, "halted")["text"], "the process is not named")
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{address}/metrics") as answer:
-        metrics = answer.read().decode()
+    metrics = scrape()
     for line in 'diverged{service="s"} 1', 'processes{service="s"} 2', 'problem{service="s",problem="halted"} 1':
         check(f"leat_service_{line}\n" in metrics, metrics)
     equal([name for name in re.findall(r"leat_\w+", read_file(ALERTS)) if name + "{" not in metrics], [])

@@ -38,7 +38,8 @@ test('compat sql upgrade', python, args: files('test_sql_upgrade.py'),
   depends: [leatd, leat, leat_sql, libleat.get_shared_lib()],
   env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])
 foreach name, programs : {'upgrade': [ledger, transact], 'kv upgrade': leat_kv, 'full journal': ledger,
-                          'sql turns': leat_sql, 'old topics': owner, 'service upgrade': [tally, libservice]}
+                          'sql turns': leat_sql, 'old topics': owner, 'service upgrade': [tally, libservice],
+                          'old processes': [tally, libservice]}
   test('compat ' + name, python, args: files('test_' + name.underscorify() + '.py'),
     depends: [leatd, leat, libleat.get_shared_lib(), programs],
     env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])

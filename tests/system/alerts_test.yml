@@ -114,6 +114,8 @@ tests:
       - {series: 'leat_service_problem{service="a",problem="halted"}', values: 1x20}
       - {series: 'leat_service_problem{service="b",problem="lagging"}', values: 1x20}
       - {series: 'leat_service_processes{service="c"}', values: 1x20}
+      - {series: 'leat_service_busy_ratio{service="sound"}', values: 0.85x17 1x3}
+      - {series: 'leat_service_busy_ratio{service="d"}', values: 0.95x20}
     promql_expr_test:
       - expr: count by (alertname, service) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -121,6 +123,7 @@ tests:
           - {labels: '{alertname="LeatServiceStopped",service="a"}', value: 1}
           - {labels: '{alertname="LeatServiceImpaired",service="b"}', value: 1}
           - {labels: '{alertname="LeatServiceWithoutStandby",service="c"}', value: 1}
+          - {labels: '{alertname="LeatServiceSaturated",service="d"}', value: 1}
 
   - name: consumers that are behind
     interval: 1m

@@ -44,7 +44,7 @@ _leat() {
       [ "$command" != cluster ] || words='up status stop kill start add remove replace down'
       [ "$command" != topic ] || words='create ls info grow compact configure allow rm'
       [ "$command" != group ] || words='ls reset rm'
-      [ "$command" != service ] || words='create ls info call query events sessions close configure allow snapshot discard skip upgrade resume replay rm'
+      [ "$command" != service ] || words='create ls info call query events history sessions close configure allow snapshot discard skip upgrade resume replay rm'
       [ "$command" != consumer ] || words='ls rm'
       [ "$command" != config ] || words=init
       [ "$command" != cert ] || words='init issue ls revoke'
@@ -90,12 +90,13 @@ _leat() {
     'service ls' | services) options=--names ;;
     'service call' | 'service query') options='--raw --timeout --gateways --user --password-file --ca-file --tls' ;;
     'service events') options='--from --bookmark --follow --count' ;;
+    'service history') options='--last --follow --from --to --count --user --session --match --rejected' ;;
     'service discard' | 'service sessions' | 'service close') options=--timeout ;;
     'service snapshot') options='--force --timeout' ;;
     'service skip') options='--timer --session --command --timeout' ;;
     'service upgrade') options='--force --format --timeout' ;;
     'service resume') options='--accept-loss --timeout' ;;
-    'service replay') options='--backup --key-file --from-snapshot' ;;
+    'service replay') options='--backup --key-file --from-snapshot --history --from --to --user --session --match --rejected' ;;
     'service rm') options=--yes ;;
     txn) options='--if-offset --timeout --quiet' ;;
     'log move') options='--to --from --cancel --unpin --no-wait --timeout' logs=true ;;

@@ -58,6 +58,7 @@ static const char usage[] =
     "  service call       send a command and print the reply\n"
     "  service query      read a service's state, and append nothing\n"
     "  service events     print a service's events\n"
+    "  service history    list the calls, with their callers and replies\n"
     "  service sessions   list the callers' sessions\n"
     "  service close      close a caller's session\n"
     "  service configure  set a service's retention\n"
@@ -164,6 +165,7 @@ static const struct command {
     {"service call", cli_service_call},
     {"service query", cli_service_query},
     {"service events", cli_service_events},
+    {"service history", cli_service_history},
     {"service sessions", cli_service_sessions},
     {"service close", cli_service_close},
     {"service configure", cli_service_configure},

@@ -4,7 +4,8 @@ service_echo = executable('echo', 'echo.c', dependencies: service_dep,
   c_args: '-fno-lto') # so that the library's instructions are not counted as its own
 traders = executable('traders', 'traders.c', dependencies: service_dep)
 tally_depends = [leatd, leat, libservice, libjni, tally, service_echo, faultcalls]
-foreach name : ['budgets', 'callers', 'containment', 'failover', 'faults', 'loss', 'machine', 'sessions', 'snapshots']
+foreach name : ['budgets', 'callers', 'containment', 'failover', 'faults', 'figures', 'history', 'loss', 'machine',
+                'sessions', 'snapshots']
   foreach stage : name == 'loss' ? ['slow'] : ['short', 'slow']
     test('service ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),
       depends: tally_depends, env: apps_env + (name == 'loss' ? {} : {'LEAT_TEST_STAGE': stage}), protocol: 'tap',
@@ -36,7 +37,7 @@ remote_calls = executable('remote_calls', 'remote_calls.c', include_directories:
   dependencies: service_dep, c_args: '-fno-lto')
 test('service counts', python, args: [files('test_service_counts.py'), 'few'], depends: tally_depends + [remote_calls],
   env: apps_env, protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])
-test('service counts, slow', python, args: [files('test_service_counts.py'), 'idle'],
+test('service counts, slow', python, args: [files('test_service_counts.py'), 'idle', 'takes little'],
   depends: tally_depends + [remote_calls], env: apps_env, protocol: 'tap', timeout: 600,
   suite: ['apps', 'unsanitized', 'slow'])
 test('service sleeps', python, args: [files('test_service_counts.py'), 'sleeps'], depends: tally_depends, env: apps_env,

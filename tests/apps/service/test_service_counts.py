@@ -16,6 +16,9 @@ from rig import BUILD, PATIENCE, Service, ask, check, main, nodes, same
 ECHO = Path(BUILD, "tests/apps/service/echo")
 CALLS, BYTES, KEY_BYTES, SESSIONS = 100_000, 64, 8, 4096
 REMOTE_BUDGETS = {"proxy": 260, "process": 900}
+MEASURING_PERCENT = 2
+VDSO_INSTRUCTIONS = 40  # of a reading of the clock, which is a system call under valgrind
+COUNTING_INSTRUCTIONS = 5  # for each call, where the machine counts it and its rejection
 OWN_FUNCTIONS = {"main", "serve", "apply", "act", "make_calls", "on_reply"}
 LOADER = re.compile(r"_dl_|do_lookup_x|check_match")  # it links the libraries once, whatever the number of calls
 
@@ -133,6 +136,50 @@ def a_call_among_1000_sessions_takes_few_instructions(cluster):
            {"single": 1200, "runs": 1200})
 
 
+def measuring(cluster, load, calls):
+    """For each call: the instructions that measure it (service/server/meter.h), and all of its process's."""
+    path, counts = Path(cluster.dir, "calls"), []
+    counter = [*counting(cluster)[0][:4], "--tool=callgrind", "--compress-strings=no", f"--callgrind-out-file={path}"]
+    for work in (lambda _: None, load):  # the start is not counted
+        service = Service(cluster)
+        process = serve(service, under=counter)
+        work(service)
+        process.terminate()
+        same(process.wait(), 0, "the process's status")
+        text = path.read_text("utf-8")
+        callees = re.findall(r"^cfn=meter_(begin|pass|rest).*\ncalls=(\d+) .*\n\S+ (\d+)$", text, re.M)
+        counts.append((sum(int(count) + int(times) * VDSO_INSTRUCTIONS * (name == "begin")
+                           for name, times, count in callees), int(re.search(r"^summary: (\d+)", text, re.M)[1])))
+    check(len(callees) >= 3, f"the meter's functions: {callees}")
+    own, total = ((busy - idle) / calls for idle, busy in zip(*counts))
+    return own + COUNTING_INSTRUCTIONS, total
+
+
+def measuring_a_run_takes_few_instructions(cluster):
+    own, total = measuring(cluster, lambda service: call(service, "direct", calls=20_000), 20_000)
+    within({"measuring": own, "process": total, "percent": 100 * own / total}, {"percent": MEASURING_PERCENT})
+
+
+def measuring_1000_sessions_takes_little(cluster):
+    def load(service):
+        with MixedRuns(service, 1000) as runs:
+            for _ in range(20):
+                runs.call_each(bytes(BYTES))
+    own, total = measuring(cluster, load, 20_000)
+    within({"measuring": own, "process": total, "percent": 100 * own / total}, {"percent": MEASURING_PERCENT})
+
+
+def measuring_a_lone_call_takes_little(cluster):
+    """With one in flight, each call is a slice of its own. The share is that of the process and the caller."""
+    (counter, callers), calls = counting(cluster), 1000
+    for route in "logged", "direct":
+        own, total = measuring(
+            cluster, lambda service, way=route: call(service, way, in_flight=1, calls=calls, under=counter), calls)
+        caller = callers() * CALLS / calls
+        within({"measuring": own, "process": total, "caller": caller, "percent": 100 * own / (total + caller)},
+               {"percent": MEASURING_PERCENT})
+
+
 def a_caller_among_128_sleeps_once_for_a_call(cluster):
     """With its background thread. It needs a quiet host, since a caller also wakes for an overdue reply."""
     service = Service(cluster)
@@ -164,4 +211,5 @@ if __name__ == "__main__":
         a_call_logs_few_bytes, a_call_takes_few_instructions, a_remote_call_takes_few_instructions,
         a_call_among_1000_sessions_takes_few_instructions, idle_remote_sessions_do_not_slow_a_call,
         a_caller_among_128_sleeps_once_for_a_call, a_lone_caller_sleeps_once_for_a_call,
-        a_lone_caller_sets_few_timers)))
+        a_lone_caller_sets_few_timers, measuring_a_run_takes_few_instructions,
+        measuring_1000_sessions_takes_little, measuring_a_lone_call_takes_little)))

@@ -16,6 +16,7 @@ int cli_service_info(int count, char **arguments);
 int cli_service_call(int count, char **arguments);
 int cli_service_query(int count, char **arguments);
 int cli_service_events(int count, char **arguments);
+int cli_service_history(int count, char **arguments);
 int cli_service_configure(int count, char **arguments);
 int cli_service_allow(int count, char **arguments);
 int cli_service_snapshot(int count, char **arguments);
@@ -31,6 +32,10 @@ int cli_service_rm(int count, char **arguments);
 /* Trims `log` if it holds a service's commands. False: it does not. */
 bool cli_service_trim(const struct cli_common *common, uint32_t log, uint64_t position,
                       int *ret_exit_code);
+
+struct figures;
+/* Adds what the processes have measured, under the names of leat(1). An unknown figure is null. */
+void cli_service_figures_add(cJSON *object, const struct figures *figures);
 
 /* Adds the array "services" to the report of leat health, and corrects "healthy". */
 int cli_service_health(const struct cli_common *common, const cJSON *view, cJSON *report);

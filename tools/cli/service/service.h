@@ -5,8 +5,10 @@
  *   service_common.c   finds and opens a service
  *   service_admin.c    create, configure, allow and rm
  *   service_show.c     ls and info, and the services in leat health
+ *   service_figures.c  a service's speed, for info and leat top
  *   service_call.c     call, query
  *   service_events.c   events
+ *   service_history.c  history; history.h lists its other files
  *   service_steps.c    snapshot, discard, skip, upgrade, resume and close
  *   service_sessions.c sessions
  *   service_trim.c     leat log trim --force on a service's commands
@@ -42,6 +44,11 @@ int service_fail(const struct cli_common *common, int error, const char *why);
 void service_put_bytes(const char *name, struct span bytes);
 /* Prints up to SERVICE_SHOWN_BYTES from the byte `from` on, in quotes and with escapes. */
 void service_print_quoted(struct span span, size_t from);
+
+/* ---- service_figures.c ---- */
+
+const char *service_busy_text(const struct figures *figures, char text[32]);
+void service_figures_print(const struct survey *survey);
 
 /* ---- service_scratch.c ---- */
 

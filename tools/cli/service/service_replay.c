@@ -4,16 +4,18 @@
  * report (service/server/report.h).
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "launch.h"
 #include "server/report.h"
-#include "service/service.h"
+#include "service/history.h"
 
 static const char help[] =
     "usage: leat service replay NAME [OPTION...] -- PROGRAM [ARGUMENT...]\n"
@@ -25,8 +27,12 @@ static const char help[] =
     "  --from-snapshot OFFSET  start there [the oldest state whose commands are kept]\n"
     "  --backup DIR            read this backup; needs no cluster, but room in $TMPDIR [/var/tmp]\n"
     "  --key-file FILE         the secret of an encrypted backup\n"
+    "  --history               print each command with the program's reply, also a direct one.\n"
+    "                          --from, --to, --user, --session, --match and --rejected choose\n"
+    "                          among them, as for leat service history\n"
     "\n"
-    "example:\n"
+    "examples:\n"
+    "  leat service replay exchange --history --user 4001 -- java -jar exchange.jar\n"
     "  leat service replay exchange --backup /mnt/backup/leat -- java -jar exchange.jar\n";
 
 static struct store store;
@@ -139,19 +145,29 @@ static void outputs_show(bool is_json, const struct replay_report *report)
 
 /* ---- the result ---- */
 
-static void counts_show(bool is_json, const struct replay_report *report)
+/* The released field "commands" counts every record, like the offsets. */
+static void counts_show(bool is_json, const struct replay_file *file)
 {
-    printf(is_json ? "{\"commands\":%" PRIu64 ",\"first_offset\":%" PRIu64 ",\"equal\":%" PRIu64
-                     ",\"trimmed\":%" PRIu64 ",\"unpublished\":%" PRIu64
-                   : "replayed %" PRIu64 " commands from offset %" PRIu64 ": %" PRIu64
-                     " outputs are equal"
+    const struct replay_report *report = &file->report;
+    const struct replay_extension *extension = &file->extension;
+    uint64_t records = report->offset - report->begin_offset;
+    if (is_json)
+        printf("{\"commands\":%" PRIu64, records);
+    else
+        printf("replayed %" PRIu64 " %s", extension->is_known ? extension->commands : records,
+               extension->is_known ? "commands" : "records");
+    if (is_json && extension->is_known)
+        printf(",\"replayed_commands\":%" PRIu64, extension->commands);
+    printf(is_json ? ",\"first_offset\":%" PRIu64 ",\"equal\":%" PRIu64 ",\"trimmed\":%" PRIu64
+                     ",\"unpublished\":%" PRIu64
+                   : " from offset %" PRIu64 ": %" PRIu64 " outputs are equal"
                      " (not compared: %" PRIu64 " trimmed, %" PRIu64 " not published yet)\n",
-           report->offset - report->begin_offset, report->begin_offset, report->equal,
-           report->trimmed, report->unpublished);
+           report->begin_offset, report->equal, report->trimmed, report->unpublished);
 }
 
-static int report_show(bool is_json, const struct replay_report *report, int status)
+static int report_show(bool is_json, const struct replay_file *file, int status)
 {
+    const struct replay_report *report = &file->report;
     char ending[64], text[CONTROL_TEXT_BYTES + 128];
     (void)snprintf(ending, sizeof(ending),
                    WIFSIGNALED(status) ? "was ended by signal %d" : "exited with code %d",
@@ -160,6 +176,9 @@ static int report_show(bool is_json, const struct replay_report *report, int sta
         return cli_fail(CLI_FAILED, LEAT_ENOTFOUND,
                         "service replay: the program %s, and never opened the service '%s'", ending,
                         report->name);
+    if (file->extension.history_path[0] && !file->extension.is_known)
+        return cli_fail(CLI_FAILED, LEAT_EVERSION,
+                        "service replay: --history needs a program with libleat-service 0.6");
     bool has_ended = report->state == REPORT_ENDED,
          has_fault = has_ended && report->fault.kind != FAULT_NONE;
     int error = has_ended ? report->error : LEAT_ECLOSED;
@@ -179,7 +198,7 @@ static int report_show(bool is_json, const struct replay_report *report, int sta
     else
         (void)snprintf(text, sizeof(text), "service replay: the program %s at offset %" PRIu64,
                        ending, offset);
-    counts_show(is_json, report);
+    counts_show(is_json, file);
     if (has_fault || !has_ended)
         command_show(is_json, report, offset);
     if (has_fault && error == LEAT_EDIFFERS)
@@ -198,11 +217,12 @@ static int report_show(bool is_json, const struct replay_report *report, int sta
 
 /* ---- running ---- */
 
-static int program_run(const struct cli_common *common, const char *report_path, const char *socket)
+static pid_t program_start(const struct cli_common *common, const char *report_path,
+                           const char *socket)
 {
     pid_t child = launch_fork(SIGKILL);
     if (child != 0)
-        return scratch_wait(child);
+        return child;
     char **words = calloc((size_t)common->operand_count, sizeof(*words));
     if (words && setenv(REPORT_VARIABLE, report_path, 1) == 0 &&
         setenv("LEAT_SOCKET", socket, 1) == 0 && dup2(STDERR_FILENO, STDOUT_FILENO) >= 0) {
@@ -212,24 +232,52 @@ static int program_run(const struct cli_common *common, const char *report_path,
     _exit(cli_say(127, "service replay: cannot run %s: %s", common->operands[1], strerror(errno)));
 }
 
-static int replay_run(const struct cli_common *common, const char *socket, uint64_t snapshot_offset)
+/* `filter` is NULL without --history. */
+static int program_run(const struct cli_common *common, const char *report_path,
+                       struct replay_file *file, struct history_filter *filter)
+{
+    char path[sizeof(file->extension.history_path)];
+    int pipe = -1;
+    (void)snprintf(path, sizeof(path), "%s.history", report_path);
+    if (filter && mkfifo(path, 0600) != 0)
+        return cli_fail(CLI_FAILED, LEAT_ESYSTEM, "service replay: cannot create %s: %s", path,
+                        strerror(errno));
+    if (filter) {
+        memcpy(file->extension.history_path, path, sizeof(path));
+        pipe = open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
+    }
+    pid_t child =
+        !filter || pipe >= 0 ? program_start(common, report_path, file->report.socket) : -1;
+    if (filter && !replay_history_print(filter, pipe, child) && child > 0)
+        (void)kill(child, SIGKILL);
+    int status = scratch_wait(child);
+    if (pipe >= 0)
+        close(pipe);
+    if (filter)
+        unlink(path);
+    /* main() tells of lost output, unless its reader has gone. */
+    return ferror(stdout) ? CLI_OK : report_show(common->json, file, status);
+}
+
+static int replay_run(const struct cli_common *common, const char *socket, uint64_t snapshot_offset,
+                      struct history_filter *filter)
 {
     char path[] = "/dev/shm/leat-replay-XXXXXX";
-    struct replay_report *report = MAP_FAILED;
+    struct replay_file *shared = MAP_FAILED;
     int file = mkstemp(path), exit_code;
-    if (file >= 0 && ftruncate(file, sizeof(*report)) == 0)
-        report = mmap(NULL, sizeof(*report), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
-    if (report == MAP_FAILED) {
+    if (file >= 0 && ftruncate(file, sizeof(*shared)) == 0)
+        shared = mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    if (shared == MAP_FAILED) {
         exit_code = cli_fail(CLI_FAILED, LEAT_ESYSTEM, "service replay: cannot create %s: %s", path,
                              strerror(errno));
     } else {
+        struct replay_report *report = &shared->report;
         report->format = REPORT_FORMAT;
         report->snapshot_offset = snapshot_offset;
         (void)snprintf(report->name, sizeof(report->name), "%s", common->operands[0]);
         (void)snprintf(report->socket, sizeof(report->socket), "%s", socket);
-        int status = program_run(common, path, socket);
-        exit_code = report_show(common->json, report, status);
-        munmap(report, sizeof(*report));
+        exit_code = program_run(common, path, shared, filter);
+        munmap(shared, sizeof(*shared));
     }
     if (file >= 0) {
         close(file);
@@ -245,9 +293,13 @@ int cli_service_replay(int count, char **arguments)
     struct listed_service service;
     const char *backup = NULL, *key_file = NULL;
     uint64_t snapshot_offset = 0;
+    struct history_filter filter = {0};
+    bool has_history = false;
     const struct cli_option options[] = {{"backup", CLI_TEXT, &backup, NULL},
                                          {"key-file", CLI_TEXT, &key_file, NULL},
-                                         {"from-snapshot", CLI_NUMBER, &snapshot_offset, NULL}};
+                                         {"from-snapshot", CLI_NUMBER, &snapshot_offset, NULL},
+                                         {"history", CLI_FLAG, &has_history, NULL},
+                                         HISTORY_FILTER_OPTIONS(filter)};
     int exit_code = cli_read(&common, options, COUNT(options), count, arguments);
     if (common.done)
         return exit_code;
@@ -255,11 +307,18 @@ int cli_service_replay(int count, char **arguments)
         return cli_usage(&common, "expected NAME, then -- and a PROGRAM");
     if (key_file && !backup)
         return cli_usage(&common, "--key-file needs --backup");
+    if (history_filter_is_given(&filter) && !has_history)
+        return cli_usage(&common, "--from, --to, --user, --session, --match and --rejected need "
+                                  "--history. --from-snapshot sets where the replay starts");
+    if ((exit_code = history_filter_finish(&common, &filter)) != CLI_OK)
+        return exit_code;
+    if (filter.from.kind == CLI_START_END)
+        return cli_usage(&common, "--from is end, expected start, an offset or a time");
     exit_code = backup ? scratch_restore(&scratch, common.operands[0], backup, key_file)
                        : service_find(&common, &service);
     if (exit_code == CLI_OK)
         exit_code = replay_run(&common, backup ? scratch.socket : cli_socket_path(&common),
-                               snapshot_offset);
+                               snapshot_offset, has_history ? &filter : NULL);
     scratch_end(&scratch);
     return exit_code;
 }

@@ -25,7 +25,9 @@ static const char ls_help[] =
 static const char info_help[] =
     "usage: leat service info NAME [--json] [--socket PATH | --config FILE]\n"
     "\n"
-    "Shows a service's settings, problems, processes, snapshots and skipped commands.\n"
+    "Shows a service's settings, problems, speed, processes, snapshots and skipped commands.\n"
+    "The speed is that of the last 10 s. A latency runs from a command's arrival at the leader\n"
+    "until a process has its reply. The senior is the process that has held its state longest.\n"
     "\n"
     "example:\n"
     "  leat service info exchange\n";
@@ -211,11 +213,12 @@ static void control_add(cJSON *root, const struct control *control)
         cJSON_AddStringToObject(row, "role", roles[member->role]);
         cJSON_AddBoolToObject(row, "senior", member == control_senior(control, survey.now_ns));
         cli_add_number(row, "offset", member->offset);
-        cli_add_number(row, "lag_ns", member->lag_ns);
+        cli_add_number(row, "lag_ns", member_lag_ns(member));
         cli_add_number(row, "version", member->version);
         cli_add_number(row, "version_max", member->version_max);
         cli_add_number(row, "sessions", member->sessions);
         cli_add_number(row, "timers", member->timers);
+        cli_service_figures_add(row, &member->figures);
     }
     rows = cJSON_AddArrayToObject(root, "snapshots");
     for (uint64_t i = 0; i < control->snapshot_count; i++) {
@@ -252,6 +255,7 @@ static void info_json(const struct cli_common *common, const struct listed_servi
     summary_add(root, service->name, true);
     cli_add_number(root, "commands", ends[STORE_IN]);
     cli_add_number(root, "outputs", ends[STORE_OUT]);
+    cli_service_figures_add(root, &survey.figures);
     cli_add_number(root, "retention_bytes", control->retention_bytes);
     cli_add_number(root, "retention_ns", control->retention_ns);
     cli_add_number(root, "snapshot_bytes", snapshot_bytes(control));
@@ -286,16 +290,16 @@ static void control_print(const struct control *control)
     }
     if (survey.processes > 0)
         printf("\n    PID  ROLE             OFFSET       LAG  MAX VERSION  SESSIONS    TIMERS  "
-               "HOST\n");
+               "  BUSY  HOST\n");
     for (unsigned i = 0; i < CONTROL_MEMBERS; i++) {
         const struct member *member = &control->members[i];
         if (!survey_process_runs(&survey, member))
             continue;
         printf("%7" PRIu32 "  %-9s  %12" PRIu64 "  %8s  %11" PRIu64 "  %8" PRIu32 "  %8" PRIu32
-               "  ",
+               "  %6s  ",
                member->pid, roles[member->role], member->offset,
-               cli_about_ns(member->lag_ns, texts[0]), member->version_max, member->sessions,
-               member->timers);
+               cli_about_ns(member_lag_ns(member), texts[0]), member->version_max, member->sessions,
+               member->timers, service_busy_text(&member->figures, texts[1]));
         cli_put_text(member->host);
         puts(member == control_senior(control, survey.now_ns) ? " (senior)" : "");
     }
@@ -330,9 +334,9 @@ static void info_print(const struct cli_common *common, const struct listed_serv
     }
     printf("version        %" PRIu64 "\n", survey.version);
     printf("format         %" PRIu64 "\n", survey.format);
-    printf("commands       %" PRIu64 "; retention %s\n", ends[STORE_IN],
+    printf("inputs         %" PRIu64 " records, with keepalives; retention %s\n", ends[STORE_IN],
            cli_retention_text(&kept, text));
-    printf("outputs        %" PRIu64 "; retention %s\n", ends[STORE_OUT],
+    printf("outputs        %" PRIu64 " records; retention %s\n", ends[STORE_OUT],
            cli_retention_text(&service->logs[STORE_OUT], text));
     printf("snapshots      after %s of commands",
            leat_size_text(control_snapshot_bytes(control), text));
@@ -348,6 +352,7 @@ static void info_print(const struct cli_common *common, const struct listed_serv
         if (all[i].grantee != LEAT_GRANT_NOBODY)
             printf("grant          %s\n", grant_text(&all[i], text));
     }
+    service_figures_print(&survey);
     control_print(control);
 }
 

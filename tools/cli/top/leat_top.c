@@ -19,11 +19,18 @@ static const char help[] =
     "log and service, the busiest first. Arrows, PgUp, PgDn, Home and End scroll, and q quits.\n"
     "With --json, or if stdout is no terminal, it measures for one interval and prints that.\n"
     "\n"
-    "  RECORDS/S  committed through all nodes; of a service, its commands\n"
+    "  RECORDS/S  committed through all nodes; of a service, commands and keepalives\n"
     "  COMMIT     the mean time from an append to its durable commit, in the slowest partition\n"
     "  REPL LAG   the bytes that the slowest follower lacks\n"
     "  LAG        the records that the slowest group or consumer has not read, or the time that\n"
     "             a service's slowest process is behind\n"
+    "\n"
+    "Running services also have a line with the figures of their last 10 s:\n"
+    "\n"
+    "  p50, p99, MAX  the time from a command's arrival at the leader until a process has its "
+    "reply\n"
+    "  HANDLER        the mean time to apply a command\n"
+    "  BUSY           the share of time in which the process works; from 90% on it is saturated\n"
     "\n"
     "'-' means that there is no such figure, as COMMIT of an idle log, or that it is unknown.\n"
     "'*' marks a figure of which a part is unknown. A narrow terminal omits BYTES/S and REPL LAG.\n"
@@ -49,6 +56,9 @@ static void snapshot_print(const cJSON *snapshot)
     putchar('\n');
     top_text_nodes(snapshot, &output);
     putchar('\n');
+    top_text_services(snapshot, &output);
+    if (cJSON_GetArraySize(cJSON_GetObjectItemCaseSensitive(snapshot, "services")) > 0)
+        putchar('\n');
     top_text_rows(snapshot, 0, SIZE_MAX, &output);
     puts("\n" TOP_LEGEND);
 }

@@ -91,6 +91,14 @@ function logRow(row) {
       row.kind === "service" ? figure(row, "service_lag_ns", time) : figure(row, "reader_lag_records", count)]);
 }
 
+function serviceRow(service) {
+  const busy = figure(service, "busy_percent", percent);
+  return tableRow([service.name], [
+    ...["commands_per_second", "rejections_per_second"].map((name) => figure(service, name, count)),
+    ...["latency_p50_ns", "latency_p99_ns", "latency_max_ns", "handler_ns"].map((name) => figure(service, name, time)),
+    service.saturated ? element("span", "badge bad", busy) : busy]);
+}
+
 function nodeRow(node, ownId) {
   return tableRow(
     [node.id === ownId ? `${node.id} (this node)` : `${node.id}`, badge(node.state), node.address, node.rack],
@@ -100,7 +108,11 @@ function nodeRow(node, ownId) {
 
 function drawRows(snapshot) {
   const wanted = document.getElementById("filter").value.toLowerCase();
-  const rows = snapshot.rows.filter((row) => row.name.toLowerCase().includes(wanted));
+  const isWanted = (row) => row.name.toLowerCase().includes(wanted);
+  const rows = snapshot.rows.filter(isWanted);
+  const services = snapshot.services.filter(isWanted);
+  document.getElementById("speed").hidden = services.length === 0;
+  fill("services", services.slice(0, ROWS_SHOWN).map(serviceRow));
   fill("rows", rows.slice(0, ROWS_SHOWN).map(logRow));
   fill("shown", [rows.length > ROWS_SHOWN ? `the busiest ${ROWS_SHOWN} of ${count(rows.length)}` : ""]);
 }

@@ -78,7 +78,7 @@ struct top_row {
     bool is_readable;  /* the node can read all of its records without a tail cache */
     bool has_ends;     /* of all its counted logs */
     uint64_t end_sum;  /* of those: it changes with every record and trim */
-    const char *state; /* its first problem, or NULL */
+    const char *state; /* its worst problem, or NULL */
     struct cli_ids leaders;
     struct top_figures figures;
     struct top_figure reader_lag;     /* records */
@@ -100,8 +100,9 @@ struct top_reader {
     uint64_t end_sum;                     /* of its row and its log then; 0: not known */
     uint64_t lag;                         /* records, or nanoseconds of a service */
     bool has_lag;
-    bool is_stopped; /* no process of the service runs */
-    cJSON *problems; /* of a service: texts by survey_words; or NULL */
+    bool is_stopped;        /* no process of the service runs */
+    struct figures figures; /* of a service */
+    cJSON *problems;        /* of a service: texts by survey_words; or NULL */
 };
 
 struct top_table {
@@ -202,6 +203,8 @@ struct top_output {
 void top_text_title(const cJSON *snapshot, const struct top_output *output);
 void top_text_problems(const cJSON *snapshot, const struct top_output *output);
 void top_text_nodes(const cJSON *snapshot, const struct top_output *output);
+/* Nothing, if no service has figures. */
+void top_text_services(const cJSON *snapshot, const struct top_output *output);
 /* The heading, and `count` rows from the `first` on. */
 void top_text_rows(const cJSON *snapshot, size_t first, size_t count,
                    const struct top_output *output);

@@ -120,6 +120,7 @@ static void service_ask(struct top_reader *reader, const char *socket)
     reader->has_lag = rc == LEAT_OK && survey.processes > 0;
     reader->is_stopped = rc == LEAT_OK && survey.processes == 0;
     reader->lag = survey.lag_ns;
+    reader->figures = survey.figures;
     reader->problems = rc == LEAT_EACCESS ? NULL : cJSON_CreateObject();
     for (unsigned i = 0; i < SURVEY_PROBLEMS && reader->problems; i++) {
         if (survey.problems[i][0])

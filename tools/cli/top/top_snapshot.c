@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "node/leat_health.h"
+#include "service/commands.h"
 #include "top/top.h"
 
 #define FINDINGS_SHOWN 3u   /* of each kind; a node that is down has one for each of its logs */
@@ -59,6 +60,27 @@ static void figures_add(cJSON *object, const struct top_figures *figures,
 
 /* ---- problems ---- */
 
+/* What stops a row's users comes first, then what endangers its data, and then the rest. */
+static size_t state_rank(const char *state)
+{
+    static const char *const worst_first[] = {
+        "leaderless",   "stalled", "restoring", "incomplete", "halted",
+        "failed",       "full",    "unserved",  "unreadable", "objects-lost",
+        "blocked",      "damaged", "differed",  "lagging",    "under-replicated",
+        "bad-snapshot", "overdue", "behind",    "saturated"};
+    size_t rank = 0;
+    while (rank < sizeof(worst_first) / sizeof(worst_first[0]) &&
+           strcmp(worst_first[rank], state) != 0)
+        rank++;
+    return rank;
+}
+
+static void state_raise(struct top_row *row, const char *state)
+{
+    if (!row->state || state_rank(state) < state_rank(row->state))
+        row->state = state;
+}
+
 static void problem_add(cJSON *array, const char *word, const char *text)
 {
     cJSON *problem = element_add(array);
@@ -75,8 +97,8 @@ static void findings_add(cJSON *array, struct top_table *table, size_t kind, con
     {
         const struct top_log *log = top_table_log(table, cli_json_number(finding, "log"));
         char text[TOP_LINE_BYTES] = "";
-        if (log && log->row != TOP_NO_ROW && !table->rows[log->row].state)
-            table->rows[log->row].state = word;
+        if (log && log->row != TOP_NO_ROW)
+            state_raise(&table->rows[log->row], word);
         if (count++ > 0 && total > FINDINGS_SHOWN)
             continue;
         FILE *out = fmemopen(text, sizeof(text) - 1, "w");
@@ -99,9 +121,10 @@ static void service_problems_add(cJSON *array, struct top_row *row, const struct
             continue;
         (void)snprintf(text, sizeof(text), "service %s: %s", reader->name, explanation);
         problem_add(array, survey_words[i], text);
-        if (!row->state)
-            row->state = survey_words[i];
+        state_raise(row, survey_words[i]);
     }
+    if (reader->has_lag && reader->figures.busy_permille >= SATURATED_PERMILLE)
+        state_raise(row, "saturated");
     if (!row->state && !reader->has_lag)
         row->state = reader->is_stopped ? "stopped" : "unknown";
 }
@@ -227,6 +250,31 @@ static void rows_add(cJSON *root, const struct top_table *table)
         row_add(array, sorted[i], i < ROWS_CHARTED);
 }
 
+static int by_busy_share(const void *first, const void *second)
+{
+    const struct top_reader *one = *(const struct top_reader *const *)first;
+    const struct top_reader *other = *(const struct top_reader *const *)second;
+    uint32_t own = one->figures.busy_permille, others = other->figures.busy_permille;
+    return own != others ? (own < others) - (own > others) : strverscmp(one->name, other->name);
+}
+
+static void services_add(cJSON *root, const struct top_table *table)
+{
+    static const struct top_reader *sorted[LEAT_LOGS_MAX];
+    cJSON *array = cJSON_AddArrayToObject(root, "services");
+    size_t count = 0;
+    for (size_t i = 0; i < table->reader_count; i++) {
+        if (table->readers[i].has_lag && table->readers[i].figures.flags != 0)
+            sorted[count++] = &table->readers[i];
+    }
+    qsort(sorted, count, sizeof(const struct top_reader *), by_busy_share);
+    for (size_t i = 0; i < count; i++) {
+        cJSON *object = element_add(array);
+        text_add(object, "name", sorted[i]->name);
+        cli_service_figures_add(object, &sorted[i]->figures);
+    }
+}
+
 static void history_add(cJSON *root, const struct top_model *model)
 {
     cJSON *history = cJSON_AddObjectToObject(root, "history");
@@ -255,6 +303,7 @@ cJSON *top_snapshot(struct top_model *model, const cJSON *view, const cJSON *sta
     warnings_add(root, report);
     cJSON *nodes = cJSON_AddArrayToObject(root, "nodes");
     cJSON_ArrayForEach(node, cli_view_nodes(view)) node_add(nodes, node, status, model->peers);
+    services_add(root, &model->table);
     rows_add(root, &model->table);
     history_add(root, model);
     return root;

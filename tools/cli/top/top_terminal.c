@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat top on ncurses. Problems and nodes get at most a quarter of the screen each, and the rows
- * scroll in the rest. A line is cut at the right edge. See top.h.
+ * leat top on ncurses. Problems and nodes get at most a quarter of the screen each, services a
+ * sixth, and the rows scroll in the rest. A line is cut at the right edge. See top.h.
  */
 #define NCURSES_NOMACROS
 #include <curses.h>
@@ -124,6 +124,11 @@ static void screen_draw(struct screen *screen, const cJSON *snapshot)
         screen->line++;
         section_draw(screen, snapshot, top_text_nodes, LINES / 4);
         screen->line++;
+    }
+    if (LINES >= 20) {
+        int first_line = screen->line;
+        section_draw(screen, snapshot, top_text_services, LINES / 6);
+        screen->line += screen->line > first_line;
     }
     rows_draw(screen, snapshot);
 }

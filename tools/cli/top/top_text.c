@@ -127,6 +127,35 @@ void top_text_nodes(const cJSON *snapshot, const struct top_output *output)
     }
 }
 
+#define SERVICE_LINE    "%-*.*s %11s %11s %8s %8s %8s %8s %7s"
+#define SERVICE_COLUMNS 68 /* of all but the name */
+
+void top_text_services(const cJSON *snapshot, const struct top_output *output)
+{
+    char cells[7][CELL_BYTES], name[LEAT_LONG_NAME_BYTES];
+    const cJSON *services = member(snapshot, "services"), *service;
+    int width = cli_widest(services, "name", 80 - SERVICE_COLUMNS);
+    if (output->columns != 0 && width > output->columns - SERVICE_COLUMNS)
+        width = (int)greater((uint64_t)output->columns, 80) - SERVICE_COLUMNS;
+    if (cJSON_GetArraySize(services) > 0)
+        line_put(output, TOP_HEADING, SERVICE_LINE, width, width, "SERVICE", "COMMANDS/S ",
+                 "REJECTED/S ", "p50 ", "p99 ", "MAX ", "HANDLER ", "BUSY ");
+    cJSON_ArrayForEach(service, services)
+    {
+        if (snprintf(name, sizeof(name), "%s", cli_json_string(service, "name")) > width)
+            name[width - 1] = '~';
+        line_put(output, cJSON_IsTrue(member(service, "saturated")) ? TOP_BAD : TOP_PLAIN,
+                 SERVICE_LINE, width, width, name,
+                 cell(service, "commands_per_second", UNIT_COUNT, cells[0]),
+                 cell(service, "rejections_per_second", UNIT_COUNT, cells[1]),
+                 cell(service, "latency_p50_ns", UNIT_NS, cells[2]),
+                 cell(service, "latency_p99_ns", UNIT_NS, cells[3]),
+                 cell(service, "latency_max_ns", UNIT_NS, cells[4]),
+                 cell(service, "handler_ns", UNIT_NS, cells[5]),
+                 cell(service, "busy_percent", UNIT_PERCENT, cells[6]));
+    }
+}
+
 /* A narrow screen does without BYTES/S, and then without REPL LAG. The rest fits in 80 columns. */
 struct layout {
     int name, state, bytes, replica_lag; /* widths */

@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A service's speed in leat service info and leat top. tests/unit/test_figures.c has the arithmetic.
+
+A slow `tally` sleeps for 20 ms in each command, so every time has a lower bound, whatever the host's load."""
+import re
+
+from mixed_runs import MixedRuns
+from rig import KEEPALIVE, Service, ask, check, main, nodes, run, same, until
+
+MS = 10 ** 6
+
+
+def info_has(service, what, holds):
+    return until(lambda: holds(info := service.do("info")) and info, what)
+
+
+def row_of(service, node=None):
+    snapshot = ask(node or service.node, "top", "--interval", "100ms")
+    return next(row for row in snapshot["rows"] if row["name"] == service.name), snapshot["services"]
+
+
+def commands_and_rejections_are_counted(cluster):
+    service = Service(cluster)
+    same(service.do("info")["busy_percent"], None, "the figure of a service without a process")
+    service.serve(fault="slow")
+    for caller in service.caller(), service.caller(direct=True):
+        caller("call", "add 1")
+        caller.answer("call", "reject no")
+    service.append(b"add 1")
+    service.append(kind=KEEPALIVE, session=7)
+    service.append(b"reject plain")
+    info = info_has(service, "six commands", lambda info: info["served_commands"] == 6)
+    check(info["rejections"] == 3 and info["commands"] > 6, f"the counts: {info}")
+    check(min(info["handler_ns"] * 0.96, info["latency_p50_ns"]) >= 19 * MS and
+          info["latency_p50_ns"] <= info["latency_p99_ns"] <= info["latency_max_ns"], f"the times: {info}")
+    text = run(service.node, "service", "info", service.name).stdout.decode()
+    for line in "commands +6 .* 3 rejected", r"latency +p50 [\d.]+ m?s", r"handler +[\d.]+ m?s", r"busy +[\d.]+%":
+        check(re.search("^" + line, text, re.M), f"{line}: {text}")
+    same([(row["name"], row["rejections"]) for row in row_of(service)[1]], [(service.name, 3)], "the services of top")
+    text = run(service.node, "top", "--interval", "100ms").stdout.decode()
+    check(re.search(rf"^SERVICE .* BUSY \n{service.name} .*% $", text, re.M), text)
+
+
+def a_backlog_saturates_and_lags(cluster):
+    service = Service(cluster)
+    service.serve(fault="slow")
+    run(service.node, "append", "--topic", f"{service.name}.in", data=b"echo\n" * 5000)
+    info = info_has(service, "saturation", lambda info: info["saturated"] and info["lag_ns"] > 0)
+    check(info["state"] in ("running", "lagging"), f"{info}")
+    until(lambda: row_of(service)[0]["state"] in ("saturated", "lagging"), "the row's state")
+
+
+def a_short_lag_is_true(cluster):
+    """Ten calls are in flight. A lag in whole beats would be 0, or a second."""
+    service = Service(cluster)
+    service.serve(fault="slow")
+    with MixedRuns(service, 10) as runs:
+        until(lambda: runs.call_each(b"echo") or 0 < service.do("info")["lag_ns"] < 900 * MS, "a lag below a second")
+
+
+def the_calls_of_1000_remote_sessions_count(cluster):
+    service = Service(cluster)
+    service.serve()
+    with MixedRuns(service, 1000) as runs:
+        runs.call_each(b"echo")
+        runs.call_each(b"reject no")
+    info = info_has(service, "all calls", lambda info: info["served_commands"] >= 2000)
+    same((info["served_commands"], info["rejections"]), (2000, 1000), "the counts")
+
+
+def format_1_has_no_figures(cluster):
+    service = Service(cluster, "--format", 1)
+    service.serve()
+    service.call("echo")
+    same(service.do("info")["served_commands"], None, "the count")
+    check(b"needs format 2" in run(service.node, "service", "info", service.name).stdout, "the explanation")
+
+
+def a_row_shows_its_worst_state(cluster):
+    service = Service(cluster)
+    service.serve()
+    service.append(b"crash")
+    until(lambda: row_of(service)[0]["state"] == "failed", "the failure")
+    cluster.nodes[2].kill()
+
+    def is_worst():
+        snapshot = ask(service.node, "top", "--interval", "100ms")
+        states = {row["name"]: row["state"] for row in snapshot["rows"]}
+        return (states["default"], states[service.name]) == ("under-replicated", "failed")
+    until(is_worst, "the failure beside the lost replica")
+
+
+if __name__ == "__main__":
+    main(*((test, nodes(1)) for test in (commands_and_rejections_are_counted, a_backlog_saturates_and_lags,
+                                         a_short_lag_is_true, the_calls_of_1000_remote_sessions_count,
+                                         format_1_has_no_figures)), (a_row_shows_its_worst_state, nodes(3)))
