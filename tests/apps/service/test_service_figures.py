@@ -3,9 +3,14 @@
 
 A slow `tally` sleeps for 20 ms in each command, so every time has a lower bound, whatever the host's load."""
 import re
+import sys
+from pathlib import Path
 
 from mixed_runs import MixedRuns
 from rig import KEEPALIVE, Service, ask, check, main, nodes, run, same, until
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "system/tools"))
+from test_top import Terminal, browse, serve  # noqa: E402
 
 MS = 10 ** 6
 
@@ -37,8 +42,9 @@ def commands_and_rejections_are_counted(cluster):
     for line in "commands +6 .* 3 rejected", r"latency +p50 [\d.]+ m?s", r"handler +[\d.]+ m?s", r"busy +[\d.]+%":
         check(re.search("^" + line, text, re.M), f"{line}: {text}")
     same([(row["name"], row["rejections"]) for row in row_of(service)[1]], [(service.name, 3)], "the services of top")
-    text = run(service.node, "top", "--interval", "100ms").stdout.decode()
-    check(re.search(rf"^SERVICE .* BUSY \n{service.name} .*% $", text, re.M), text)
+    line = rf"^SERVICE .* BUSY \n{service.name}( +[\d.]+){{2}}( +[\d.]+ m?s){{4}} +[\d.]+% $"
+    until(lambda: service.call("echo") is not None and
+          re.search(line, run(service.node, "top", "--interval", "100ms").stdout.decode(), re.M), "the line of top")
 
 
 def a_backlog_saturates_and_lags(cluster):
@@ -76,6 +82,16 @@ def format_1_has_no_figures(cluster):
     check(b"needs format 2" in run(service.node, "service", "info", service.name).stdout, "the explanation")
 
 
+def both_views_of_top_have_them(cluster):
+    service = Service(cluster)
+    service.serve()
+    terminal, host = Terminal(cluster, service.node.socket), serve(service.node)
+    terminal.resize(24, 80)
+    terminal.shows("BUSY")
+    row = rf'<td>{service.name}</td>(<td class="number">[\d.]+</td>){{2}}(<td class="number">[\d.]+ \w?s</td>){{4}}'
+    until(lambda: service.call("echo a") and re.search(row, browse(host)), "the service's row on the page")
+
+
 def a_row_shows_its_worst_state(cluster):
     service = Service(cluster)
     service.serve()
@@ -93,4 +109,5 @@ def a_row_shows_its_worst_state(cluster):
 if __name__ == "__main__":
     main(*((test, nodes(1)) for test in (commands_and_rejections_are_counted, a_backlog_saturates_and_lags,
                                          a_short_lag_is_true, the_calls_of_1000_remote_sessions_count,
-                                         format_1_has_no_figures)), (a_row_shows_its_worst_state, nodes(3)))
+                                         format_1_has_no_figures, both_views_of_top_have_them)),
+         (a_row_shows_its_worst_state, nodes(3)))

@@ -109,6 +109,10 @@ def it_tells_calls_that_got_no_reply(cluster):
     same([row["outcome"] for row in history(service)[-5:]], ["ignored", "ignored", "too-big", "rejection", "pending"],
          "the rarer outcomes")
     same([row["outcome"] for row in replayed(service, code=1)[0][-2:]], ["too-big", "rejection"], "those of a replay")
+    follower = spawn(service.node, "service", "history", service.name, "--json", "-f", "--match", "again")
+    same(json.loads(follower.stdout.readline())["outcome"], "ignored", "the follower's line")
+    service.do("rm", "--yes", "--force")
+    check("was removed" in follower.communicate(timeout=60 * PATIENCE)[1] and follower.returncode == 1, "its end")
 
 
 def a_remote_caller_has_its_own_uid(cluster):

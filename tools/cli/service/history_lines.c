@@ -37,7 +37,7 @@ int history_filter_finish(const struct cli_common *common, struct history_filter
             !cli_grantee(who, &grant))
             return cli_usage(common,
                              "--user is '%s', expected a uid or a user of this host. For a login, "
-                             "leat-grpc user ls shows the uid",
+                             "leat-grpc user list shows the uid",
                              filter->user_text);
         filter->user = grant.id;
     }

@@ -17,12 +17,11 @@ static bool is_saturated(const struct figures *figures)
     return is_measured(figures) && figures->busy_permille >= SATURATED_PERMILLE;
 }
 
+/* Not by cli_add_number, whose items the views of leat top do not take for numbers. */
 static void whole_add(cJSON *object, const char *name, uint64_t value, bool is_known)
 {
-    if (is_known)
-        cli_add_number(object, name, value);
-    else
-        cJSON_AddNullToObject(object, name);
+    cJSON_AddItemToObject(object, name,
+                          is_known ? cJSON_CreateNumber((double)value) : cJSON_CreateNull());
 }
 
 static void tenths_add(cJSON *object, const char *name, uint32_t tenths, bool is_known)

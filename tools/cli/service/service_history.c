@@ -202,6 +202,8 @@ int cli_service_history(int count, char **arguments)
     pass.end = follows ? UINT64_MAX : pass.end;
     if (exit_code == CLI_OK && rc == LEAT_OK && (rc = pass_run(&pass)) == LEAT_OK)
         end_explain(&common, &pass);
+    if (rc != LEAT_OK) /* it explains a removal */
+        (void)store_error_is_final(&history.store, rc);
     if (rc != LEAT_OK)
         exit_code = service_fail(&common, rc, history.store.why);
     known_clear(&history);
