@@ -39,6 +39,7 @@ nav:
       - operate/deployment.md
       - operate/client-nodes.md
       - operate/hardware.md
+      - operate/benchmarking.md
       - operate/security.md
       - operate/audit.md
       - operate/monitoring.md

@@ -4,12 +4,14 @@ page = custom_target('page', input: 'logbench/page.html', output: 'page.c', capt
   command: [find_program('logbench/embed.py'), 'html_page', '@INPUT@'])
 logbench = executable('logbench', page, 'cpu.c', 'logbench/breakdown.c', 'logbench/cluster.c', 'logbench/failover.c',
   'logbench/grow.c', 'logbench/members.c', 'logbench/move.c', 'logbench/rebuild.c', 'logbench/cache.c', 'logbench/tier.c',
-  'logbench/many.c',
+  'logbench/many.c', 'logbench/call.c', 'logbench/call_load.c', 'logbench/compare.c', 'logbench/deployed.c',
+  'logbench/echo.c', 'logbench/findings.c', 'logbench/hdr.c', 'logbench/input.c', 'logbench/intervals.c',
   'logbench/html.c', 'logbench/length.c', 'logbench/limits.c', 'logbench/load.c', 'logbench/logbench.c',
   'logbench/logs.c', 'logbench/network.c', 'logbench/option_values.c', 'logbench/options.c', 'logbench/parts.c', 'logbench/place.c', 'logbench/report.c',
   'logbench/scratch.c', 'logbench/standard.c', 'logbench/sustain.c', 'logbench/sweep.c', 'logbench/tail.c', 'logbench/txn.c',
   'logbench/topics.c', 'logbench/topics_compact.c', 'logbench/topics_group.c', 'logbench/usage.c', 'logbench/switch.c',
-  dependencies: [client_dep, base_dep, dataplane_dep, storage_dep, cjson_dep, s3_dep, launch_dep, threads_dep],
+  dependencies: [client_dep, base_dep, dataplane_dep, storage_dep, cjson_dep, s3_dep, launch_dep, threads_dep, service_dep,
+    dependency('zlib'), cc.find_library('m')],
   c_args: version_args + whole_objects, link_args: whole_program, install: true)
 micro_model = files('microbench/micro_node.c', 'microbench/micro_port.c', 'microbench/micro_disk.c')
 micro_common = {'link_with': node_libs, 'include_directories': [inc_node, inc_node_private],

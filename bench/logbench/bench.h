@@ -17,6 +17,10 @@
  *   length.c   a log that grows
  *   members.h  nodes that join, logs that move
  *   sweep.c    one measurement after another: sizes, windows, clients, logs, nodes
+ *   call.h     calls to a service: the user's, or that of echo.h
+ *   standard.c the loads of a report on a deployed cluster
+ *   compare.c  two files of results, side by side
+ *   hdr.c      HdrHistogram's formats, from the seconds of intervals.h
  *   report.c   the tables and the JSON objects, of the pieces of parts.c
  *   html.c     the page, page.html
  *   options.c  the command line
@@ -48,13 +52,31 @@
 enum bench_over { BENCH_OVER_LOGS, BENCH_OVER_NODES, BENCH_OVER_CLIENTS, BENCH_OVER_LENGTH };
 enum bench_fault { BENCH_KILL, BENCH_PAUSE, BENCH_TRANSFER };
 
+struct bench_call_options {
+    const char *service;  /* NULL: logbench's own echo */
+    const char *commands; /* a file; NULL: one command of size_bytes */
+    bool is_hex;
+    bool is_direct;
+    unsigned sessions; /* of all clients together */
+    double timeout_seconds, spin_seconds;
+    const char *gateways; /* NULL: the caller is local, and the rest is not set */
+    const char *user, *password, *password_file, *ca_file;
+    bool has_tls;
+};
+
+struct intervals;
+
 struct bench_options {
-    unsigned nodes;        /* --local; 0 with --attach */
-    unsigned founders;     /* of the nodes, those that are formatted first; 0: all */
-    unsigned throttle_mib; /* with `founders`: placement.rebuild_rate */
-    unsigned mtu_bytes;    /* with udp; 0: the nodes' default */
-    unsigned election_ms;  /* the shortest election timeout; 0: the profile's */
-    bool has_switch;       /* between the nodes, with the next three */
+    struct bench_call_options call;
+    struct intervals *intervals; /* gets each second's latencies; NULL: they are not kept */
+    const char *hdr;             /* the prefix of HdrHistogram's files; NULL: none */
+    const char *config;          /* of the attached node, for leat doctor; NULL: its default */
+    unsigned nodes;              /* --local; 0 with --attach */
+    unsigned founders;           /* of the nodes, those that are formatted first; 0: all */
+    unsigned throttle_mib;       /* with `founders`: placement.rebuild_rate */
+    unsigned mtu_bytes;          /* with udp; 0: the nodes' default */
+    unsigned election_ms;        /* the shortest election timeout; 0: the profile's */
+    bool has_switch;             /* between the nodes, with the next three */
     double loss_percent, delay_seconds;
     unsigned bottleneck_mbit; /* 0: none */
     bool at_follower;         /* the clients' node does not lead */
@@ -390,6 +412,9 @@ int scale_run(const struct bench_options *options, const struct bench_list *leng
 void report_limits(const struct bench_options *options, const struct bench_limits *limits);
 void report_append(const struct bench_options *options, const struct bench_limits *limits,
                    const struct bench_result *result);
+/* Only the JSON object, and the page's. */
+void report_append_json(const struct bench_options *options, const struct bench_limits *limits,
+                        const struct bench_result *result);
 /* A row of a sweep. False: nobody reads it, or it cannot be written. */
 bool report_point(const struct bench_options *options, const struct bench_limits *limits,
                   const struct bench_result *result);

@@ -19,6 +19,7 @@
 #include "cpu.h"
 #include "dataplane/clock.h"
 #include "dataplane/idle.h"
+#include "intervals.h"
 #include "leat/leat.h"
 
 #define LOAD_SLEEP_NS   50000u
@@ -44,6 +45,7 @@ struct load_client {
     uint64_t base_ns;           /* open loop: when the first was due */
     uint64_t started;
     struct leat_histogram latency;
+    struct interval_recorder recorder; /* with options.intervals */
     struct bench_interval *timeline;
     unsigned interval_count;
     struct bench_sample *samples;
@@ -79,6 +81,14 @@ static void timeline_wait(struct load_client *load, uint64_t since_ns, uint64_t 
     }
 }
 
+static void load_record(struct load_client *load, uint64_t now_ns, uint64_t latency_ns)
+{
+    leat_histogram_record(&load->latency, latency_ns);
+    if (load->options->intervals)
+        intervals_record(&load->recorder, load->options->seconds, now_ns - load->began_ns,
+                         latency_ns);
+}
+
 /* The time line and the rate go by when an append ended; latency by when it was meant to begin, and
  * of those that failed too. */
 static void load_take(struct load_client *load, const struct leat_result *result, uint64_t now_ns)
@@ -91,7 +101,7 @@ static void load_take(struct load_client *load, const struct leat_result *result
         load->errors++;
         load->first_error = load->first_error ? load->first_error : result->error;
         if (result->user >= load->began_ns)
-            leat_histogram_record(&load->latency, latency_ns); /* it waited as long */
+            load_record(load, now_ns, latency_ns); /* it waited as long */
         return;
     }
     if (now_ns < load->stop_ns) {
@@ -107,7 +117,7 @@ static void load_take(struct load_client *load, const struct leat_result *result
     if (load->samples && load->sample_count < LOAD_SAMPLES)
         load->samples[load->sample_count++] =
             (struct bench_sample){result->user, now_ns, result->position};
-    leat_histogram_record(&load->latency, latency_ns);
+    load_record(load, now_ns, latency_ns);
 }
 
 static uint64_t committed(const struct load_client *load, const struct leat_log_info *info)
@@ -231,7 +241,7 @@ static void load_count_behind(struct load_client *load)
         timeline_wait(load, due_ns, load->stop_ns);
         if (due_ns < load->began_ns)
             continue;
-        leat_histogram_record(&load->latency, now_ns - due_ns);
+        load_record(load, now_ns, now_ns - due_ns);
         load->behind++;
     }
 }
@@ -285,7 +295,7 @@ static int load_loop(struct load_client *load, struct leat_client *client, uint8
     }
     for (uint32_t lost = leat_in_flight(client); lost > 0 && !bench_interrupted; lost--) {
         load->errors++;
-        leat_histogram_record(&load->latency, LOAD_DRAIN_NS); /* or longer */
+        load_record(load, load->stop_ns, LOAD_DRAIN_NS); /* or longer */
     }
     load_count_behind(load);
     return LEAT_OK;
@@ -383,6 +393,8 @@ static bool client_join(struct load_client *client, unsigned number, struct benc
 {
     pthread_join(client->thread, NULL);
     leat_histogram_add(&result->latency, &client->latency);
+    if (client->options->intervals)
+        intervals_collect(client->options->intervals, &client->recorder);
     result->appends += client->appends;
     result->errors += client->errors;
     result->behind += client->behind;
@@ -414,6 +426,8 @@ static void measure(const struct bench_options *options, const struct bench_clus
     /* told ahead, so that no client misses its begin */
     uint64_t begin_ns = leat_clock_monotonic_ns() + (uint64_t)(options->warm_seconds * 1e9);
     uint64_t stop_ns = begin_ns + (uint64_t)(options->seconds * 1e9);
+    if (options->intervals)
+        intervals_begin(options->intervals, options->warm_seconds, options->seconds);
     atomic_store(&load_stop_ns, stop_ns);
     atomic_store(&load_began_ns, begin_ns);
     load_sleep_until(options, begin_ns, "warming up");

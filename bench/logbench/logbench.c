@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,6 +8,10 @@
 
 #include "base/system/descriptors.h"
 #include "bench.h"
+#include "call.h"
+#include "compare.h"
+#include "echo.h"
+#include "hdr.h"
 #include "html.h"
 #include "members.h"
 #include "options.h"
@@ -14,6 +19,7 @@
 #include "topics.h"
 
 static struct bench_cluster running; /* for the signal handler's sake */
+static struct intervals intervals;
 volatile sig_atomic_t bench_interrupted;
 
 static void on_interrupt(int signal_number)
@@ -65,6 +71,7 @@ static int run_append(struct arguments *arguments)
     struct bench_options *options = &arguments->options;
     static struct bench_result result;
     struct bench_limits limits = {0};
+    options->intervals = &intervals;
     if (options->nodes > 0 && !options->no_limits &&
         limits_measure(options, with_net(options, BENCH_LIMIT_WRITE), &limits))
         return 1;
@@ -74,8 +81,26 @@ static int run_append(struct arguments *arguments)
     put_away();
     if (!failed && !bench_interrupted)
         report_append(options, &limits, &result);
+    if (!failed && !bench_interrupted && options->hdr)
+        failed = hdr_write(options->hdr, &result.latency, &intervals);
     free(result.timeline);
     return failed;
+}
+
+static int run_call(struct arguments *arguments)
+{
+    arguments->options.intervals = &intervals;
+    return call_run(&arguments->options, &running);
+}
+
+static int run_echo(struct arguments *arguments)
+{
+    return echo_run(&arguments->options);
+}
+
+static int run_compare(struct arguments *arguments)
+{
+    return compare_run(&arguments->options, arguments->files);
 }
 
 static int run_tail(struct arguments *arguments)
@@ -184,6 +209,11 @@ static int run_report(struct arguments *arguments)
     struct bench_limits limits = {0};
     struct bench_options alone = arguments->options;
     alone.nodes = 1;
+    arguments->options.intervals = &intervals;
+    if (alone.config && access(alone.config, R_OK) != 0) {
+        fprintf(stderr, "logbench: --config %s: %s\n", alone.config, strerror(errno));
+        return 1;
+    }
     if (!alone.no_limits && limits_measure(&alone, with_net(&alone, BENCH_LIMIT_ALL), &limits))
         return 1;
     return standard_run(&arguments->options, &running, &limits);
@@ -287,6 +317,8 @@ static int run(int argc, char **argv)
         [COMMAND_CACHE] = run_cache,         [COMMAND_TIER] = run_tier,
         [COMMAND_MANY] = run_many,           [COMMAND_TXN] = run_txn,
         [COMMAND_TOPICS] = run_topics,       [COMMAND_REPORT] = run_report,
+        [COMMAND_CALL] = run_call,           [COMMAND_ECHO] = run_echo,
+        [COMMAND_COMPARE] = run_compare,
     };
     struct arguments arguments;
     int rc = arguments_read(argc, argv, &arguments);
@@ -297,10 +329,13 @@ static int run(int argc, char **argv)
     sigaction(SIGTERM, &action, NULL);
     sigaction(SIGHUP, &action, NULL); /* its terminal was closed */
     signal(SIGPIPE, SIG_IGN);         /* whoever reads the figures has enough: report_point() */
+    if (arguments.options.hdr && hdr_check(arguments.options.hdr))
+        return 1;
     if (arguments.options.html && html_begin(arguments.options.html))
         return 1;
     bool unseen = arguments.options.attach && cluster_look(&arguments.options);
     rc = unseen ? 1 : runs[arguments.command](&arguments);
+    intervals_release(&intervals);
     if (bench_interrupted)
         fprintf(stderr, "logbench: interrupted\n");
     rc = bench_interrupted ? 1 : rc;

@@ -10,13 +10,16 @@
 #include <string.h>
 
 #include "base/text/arguments.h"
+#include "call.h"
 #include "dataplane/port.h"
+#include "leat/server.h"
 #include "members.h"
 #include "option_values.h"
 #include "standard.h"
 
 #define SUSTAIN_SECONDS 30
 #define OPEN_IN_FLIGHT  1024u
+#define OPEN_CALLS      4096u       /* in flight in all sessions, if that leaves each at least 16 */
 #define OPEN_BYTES      (16u << 20) /* of payloads in flight */
 
 enum option_code {
@@ -58,6 +61,20 @@ enum option_code {
     OPTION_NO_PIN,
     OPTION_ENCRYPT,
     OPTION_REKEY,
+    OPTION_SERVICE,
+    OPTION_COMMANDS,
+    OPTION_HEX,
+    OPTION_SESSIONS,
+    OPTION_REPLIES,
+    OPTION_TIMEOUT,
+    OPTION_SPIN,
+    OPTION_GATEWAYS,
+    OPTION_USER,
+    OPTION_PASSWORD_FILE,
+    OPTION_TLS,
+    OPTION_CA_FILE,
+    OPTION_CONFIG,
+    OPTION_HDR,
     OPTION_JSON,
     OPTION_HTML,
     OPTION_QUIET,
@@ -74,6 +91,7 @@ static const char *const profiles[] = {"development", "rack", NULL};
 static const char *const rekeys[] = {"1s", "10s", "60s", "600s", NULL};
 static const char *const paces[] = {"100us", "250us", "500us", "1ms", "2ms", NULL};
 static const char *const idles[] = {"yield", "sleep", "spin", "block", NULL};
+static const char *const replies[] = {"logged", "direct", NULL};
 static const char *const nets[] = {"memif", "af_packet", "af_xdp", "pci", "udp", NULL};
 
 /* value_store() knows the options that have only a name. */
@@ -128,6 +146,20 @@ static const struct setting {
     [OPTION_NO_PIN] = {"no-pin", .flag = &typed.options.no_pin},
     [OPTION_ENCRYPT] = {"encrypt", .flag = &typed.options.encrypt},
     [OPTION_REKEY] = {"rekey", .text = &typed.options.rekey, .words = rekeys},
+    [OPTION_SERVICE] = {"service", .text = &typed.options.call.service},
+    [OPTION_COMMANDS] = {"commands", .text = &typed.options.call.commands},
+    [OPTION_HEX] = {"hex", .flag = &typed.options.call.is_hex},
+    [OPTION_SESSIONS] = {"sessions", 1, CALL_SESSIONS_MAX, .amount = &typed.options.call.sessions},
+    [OPTION_REPLIES] = {.name = "replies"},
+    [OPTION_TIMEOUT] = {"timeout", 0.01, 3600, .seconds = &typed.options.call.timeout_seconds},
+    [OPTION_SPIN] = {"spin", 0, 1, .seconds = &typed.options.call.spin_seconds},
+    [OPTION_GATEWAYS] = {"gateways", .text = &typed.options.call.gateways},
+    [OPTION_USER] = {"user", .text = &typed.options.call.user},
+    [OPTION_PASSWORD_FILE] = {"password-file", .text = &typed.options.call.password_file},
+    [OPTION_TLS] = {"tls", .flag = &typed.options.call.has_tls},
+    [OPTION_CA_FILE] = {"ca-file", .text = &typed.options.call.ca_file},
+    [OPTION_CONFIG] = {"config", .text = &typed.options.config},
+    [OPTION_HDR] = {"hdr", .text = &typed.options.hdr},
     [OPTION_JSON] = {"json", .flag = &typed.options.json},
     [OPTION_HTML] = {"html", .text = &typed.options.html},
     [OPTION_QUIET] = {"quiet", .flag = &typed.options.quiet},
@@ -142,12 +174,16 @@ static const struct leat_alias aliases[] = {{"-h", "help"},
                                             {"--infli", "in-flight"},
                                             {"--infl", "in-flight"},
                                             {"--inf", "in-flight"},
+                                            {"--c", "clients"},
                                             {"--d", "directory"},
                                             {"--f", "fault"},
+                                            {"--he", "help"},
                                             {"--id", "idle"},
                                             {"--idl", "idle"},
                                             {"--p", "profile"},
                                             {"--pa", "pace"},
+                                            {"--se", "seconds"},
+                                            {"--t", "throttle"},
                                             {0}};
 
 #define BIT(code) (1ull << (code))
@@ -188,6 +224,9 @@ static bool value_store(int code, const char *value)
     case OPTION_FAULT:
         typed.options.fault = (enum bench_fault)parse_word(value, faults);
         return (int)typed.options.fault >= 0;
+    case OPTION_REPLIES:
+        typed.options.call.is_direct = parse_word(value, replies) == 1;
+        return parse_word(value, replies) >= 0;
     case OPTION_OVER:
         typed.options.over = parse_word(value, overs);
         return typed.options.over >= 0;
@@ -223,6 +262,12 @@ static int take_option(int code, const char *value)
 #define USES_LOAD                                                                                  \
     (USES_APPEND | BIT(OPTION_CLIENTS) | BIT(OPTION_RATE) | BIT(OPTION_SECONDS) | BIT(OPTION_WARM))
 #define USES_MEMBERS (USES_NODES & ~(BIT(OPTION_NET) | BIT(OPTION_HTML)))
+#define USES_LOGIN                                                                                 \
+    (BIT(OPTION_USER) | BIT(OPTION_PASSWORD_FILE) | BIT(OPTION_TLS) | BIT(OPTION_CA_FILE))
+#define USES_CALL                                                                                  \
+    (BIT(OPTION_SERVICE) | BIT(OPTION_COMMANDS) | BIT(OPTION_HEX) | BIT(OPTION_SESSIONS) |         \
+     BIT(OPTION_REPLIES) | BIT(OPTION_TIMEOUT) | BIT(OPTION_SPIN) | BIT(OPTION_GATEWAYS) |         \
+     USES_LOGIN)
 /* A running node is as it is. */
 #define NOT_ATTACHED                                                                               \
     (BIT(OPTION_LOCAL) | BIT(OPTION_PROFILE) | BIT(OPTION_IDLE) | BIT(OPTION_PACE) |               \
@@ -235,7 +280,7 @@ static const struct command commands[] = {
                         USES_NODES | USES_LOAD | BIT(OPTION_LOCAL) | BIT(OPTION_ATTACH) |
                             BIT(OPTION_WORKERS) | BIT(OPTION_LOGS) | BIT(OPTION_NO_LIMITS) |
                             USES_SWITCH | BIT(OPTION_FOLLOWER) | BIT(OPTION_PARTITIONS) |
-                            BIT(OPTION_LINGER)},
+                            BIT(OPTION_LINGER) | BIT(OPTION_HDR)},
     [COMMAND_TAIL] = {"tail", false,
                       USES_NODES | USES_LOAD | BIT(OPTION_LOCAL) | BIT(OPTION_ATTACH) |
                           BIT(OPTION_WORKERS) | BIT(OPTION_READERS)},
@@ -262,7 +307,13 @@ static const struct command commands[] = {
                             BIT(OPTION_KEYS) | BIT(OPTION_RUNS)},
     [COMMAND_REPORT] = {"report", false,
                         USES_HOST | BIT(OPTION_ATTACH) | BIT(OPTION_HTML) | BIT(OPTION_SECONDS) |
-                            BIT(OPTION_WARM) | BIT(OPTION_NO_LIMITS)},
+                            BIT(OPTION_WARM) | BIT(OPTION_NO_LIMITS) | BIT(OPTION_CONFIG)},
+    [COMMAND_CALL] = {"call", false,
+                      (USES_NODES & ~BIT(OPTION_NO_PIN)) | (USES_LOAD & ~BIT(OPTION_ACK)) |
+                          USES_CALL | BIT(OPTION_LOCAL) | BIT(OPTION_ATTACH) | BIT(OPTION_WORKERS) |
+                          BIT(OPTION_HDR)},
+    [COMMAND_ECHO] = {"echo", false, BIT(OPTION_ATTACH) | BIT(OPTION_SPIN) | BIT(OPTION_QUIET)},
+    [COMMAND_COMPARE] = {"compare", false, BIT(OPTION_JSON)},
     [COMMAND_GROW] = {"grow", false,
                       USES_MEMBERS | USES_LOAD | BIT(OPTION_NODES) | BIT(OPTION_RUNS) |
                           BIT(OPTION_WORKERS)},
@@ -290,6 +341,9 @@ static int refuse_unused(const struct arguments *arguments)
     if (unused == 0 && options->attach) {
         unused = arguments->given & NOT_ATTACHED;
         what = "a node that runs already (--attach)";
+    } else if (unused == 0 && options->call.gateways) {
+        unused = arguments->given & (NOT_ATTACHED | BIT(OPTION_NET));
+        what = "a cluster behind --gateways";
     } else if (unused == 0 && options->over >= 0 && options->over != BENCH_OVER_LENGTH) {
         unused = arguments->given & BIT(OPTION_LENGTH);
         what = "scale --over another thing";
@@ -334,6 +388,58 @@ static void settle_members(struct arguments *arguments)
         options->in_flight = 64;
 }
 
+/* Returns what is wrong with the options of logbench call, or NULL. */
+static const char *call_mistake(const struct arguments *arguments)
+{
+    const struct bench_options *options = &arguments->options;
+    const struct bench_call_options *call = &options->call;
+    const bool has_size = arguments->given & BIT(OPTION_SIZE);
+    const struct {
+        bool is_made;
+        const char *text;
+    } mistakes[] = {
+        {options->nodes == 0 && !options->attach && !call->gateways,
+         "say where: --local NODES, --attach SOCKET or --gateways LIST"},
+        {call->service && options->nodes > 0,
+         "--local has only logbench's echo: use --attach or --gateways with --service"},
+        {!call->service && call->gateways && !options->attach,
+         "--gateways needs --service NAME; for an echo, run logbench echo on a node's host"},
+        {call->service && !call->commands && !has_size,
+         "--service needs --commands FILE, or --size if the service takes any bytes"},
+        {call->commands && has_size, "one of --commands and --size"},
+        {call->is_hex && !call->commands, "--hex needs --commands"},
+        {options->size_bytes > LEAT_OUTPUT_BYTES, "a command has at most 1MiB less 256 bytes"},
+        {call->is_direct && call->gateways, "--replies direct is not for --gateways"},
+        {(arguments->given & USES_LOGIN) && !call->gateways,
+         "--user, --password-file, --tls and --ca-file need --gateways"},
+        {call->password_file && !call->user, "--password-file needs --user"},
+        {call->user && !call->password_file && !call->password,
+         "--user needs --password-file, or the password in $LEAT_PASSWORD"},
+        {call->sessions < options->clients, "--sessions must be at least --clients"},
+        {options->in_flight > CALL_IN_FLIGHT_MAX, "a session has at most 32768 calls --in-flight"},
+        {(uint64_t)call->sessions * options->in_flight > CALL_WINDOW_MAX,
+         "--sessions times --in-flight must be at most 1048576"},
+    };
+    for (size_t i = 0; i < sizeof(mistakes) / sizeof(mistakes[0]); i++) {
+        if (mistakes[i].is_made)
+            return mistakes[i].text;
+    }
+    return NULL;
+}
+
+static int settle_call(struct arguments *arguments)
+{
+    struct bench_options *options = &arguments->options;
+    struct bench_call_options *call = &options->call;
+    if (!(arguments->given & BIT(OPTION_SESSIONS)))
+        call->sessions = options->clients;
+    if (options->rate > 0 && arguments->lists.in_flights.count == 0)
+        options->in_flight = call->sessions < OPEN_CALLS / 16 ? OPEN_CALLS / call->sessions : 16;
+    call->password = call->user ? getenv("LEAT_PASSWORD") : NULL;
+    const char *mistake = call_mistake(arguments);
+    return mistake ? usage_error(mistake, NULL) : 0;
+}
+
 /* What is measured once is the first of each list; more of them only in a sweep. */
 static int settle(struct arguments *arguments)
 {
@@ -366,6 +472,8 @@ static int settle(struct arguments *arguments)
         options->seconds = SUSTAIN_SECONDS;
     if (arguments->command == COMMAND_REPORT && !options->attach)
         return usage_error("report needs --attach SOCKET, such as", "/run/leat/leat.sock");
+    if (arguments->command == COMMAND_ECHO && !options->attach)
+        return usage_error("echo needs --attach SOCKET, such as", "/run/leat/leat.sock");
     if (arguments->command == COMMAND_REPORT && !(arguments->given & BIT(OPTION_SECONDS)))
         options->seconds = STANDARD_SECONDS;
     if (arguments->command == COMMAND_REPORT && !options->html)
@@ -375,7 +483,7 @@ static int settle(struct arguments *arguments)
     if (!options->attach && options->net && strcmp(options->net, "pci") == 0)
         return usage_error("--local takes --net memif, udp, af_packet or af_xdp; use --attach for",
                            options->net);
-    if (!options->attach && !options->net)
+    if (!options->attach && !options->net && !options->call.gateways)
         options->net = "memif";
     options->has_switch = (arguments->given & USES_SWITCH) != 0;
     if (options->has_switch && (strcmp(options->net, "memif") == 0 || options->workers > 1))
@@ -391,7 +499,7 @@ static int settle(struct arguments *arguments)
     static char directory[PATH_MAX];             /* nodes and sockets are named from elsewhere */
     if (realpath(options->directory, directory)) /* else whoever uses it says why */
         options->directory = directory;
-    return 0;
+    return arguments->command == COMMAND_CALL ? settle_call(arguments) : 0;
 }
 
 static bool command_of(const char *name, enum command_name *ret_command)
@@ -419,6 +527,7 @@ static int refuse_command(const char *name)
 int arguments_read(int argc, char **argv, struct arguments *ret_arguments)
 {
     static const struct bench_options defaults = {
+        .call = {.sessions = 1, .timeout_seconds = 30},
         .profile = "development",
         .directory = "/var/tmp",
         .over = -1,
@@ -437,7 +546,8 @@ int arguments_read(int argc, char **argv, struct arguments *ret_arguments)
     };
     struct leat_option table[OPTION_COUNT];
     struct leat_arguments scan = {argv + 1, argv + argc, table, OPTION_COUNT, .aliases = aliases};
-    const char *operands[2] = {NULL, NULL};
+    const char *operands[4] = {NULL};
+    unsigned operand_count = 0;
     for (int i = 0; i < OPTION_COUNT; i++)
         table[i] =
             (struct leat_option){settings[i].name, settings[i].flag, .text = settings[i].text};
@@ -449,18 +559,20 @@ int arguments_read(int argc, char **argv, struct arguments *ret_arguments)
         }
         if (code == LEAT_ARGUMENT_ERROR)
             return usage_error(scan.error, NULL);
-        if (code == LEAT_ARGUMENT_OPERAND && !operands[1])
-            operands[operands[0] != NULL] = scan.argument;
+        if (code == LEAT_ARGUMENT_OPERAND && operand_count < 4)
+            operands[operand_count++] = scan.argument;
         if (code >= 0 && take_option(code, scan.value) != 0)
             return 2;
     }
     if (!operands[0])
-        return usage_error("say what to do: limits, append, tail, breakdown, sustain, failover, "
-                           "txn, topics, report, sweep, scale, grow, idle, rebuild or move",
+        return usage_error("say what to do: append, call, report, compare or another command",
                            NULL);
     if (!command_of(operands[0], &typed.command))
         return refuse_command(operands[0]);
-    if (operands[1])
+    if (typed.command == COMMAND_COMPARE && operand_count != 3)
+        return usage_error("compare takes two files of --json output", NULL);
+    memcpy(typed.files, operands + 1, sizeof(typed.files));
+    if (typed.command != COMMAND_COMPARE && operands[1])
         return usage_error("expected one command, but there is also the argument", operands[1]);
     *ret_arguments = typed;
     return settle(ret_arguments);

@@ -16,6 +16,9 @@ enum command_name {
     COMMAND_TXN,
     COMMAND_TOPICS,
     COMMAND_REPORT,
+    COMMAND_CALL,
+    COMMAND_ECHO,
+    COMMAND_COMPARE,
     COMMAND_GROW, /* from here on: members.h */
     COMMAND_IDLE,
     COMMAND_REBUILD,
@@ -32,7 +35,8 @@ struct arguments {
     enum command_name command;
     struct bench_options options;
     struct bench_lists lists;
-    uint64_t given; /* bits of options */
+    const char *files[2]; /* of compare */
+    uint64_t given;       /* bits of options */
 };
 
 /* 0; 2 after a line on stderr; ARGUMENTS_HELP: help was asked for, and is on stdout. */

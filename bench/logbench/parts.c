@@ -9,11 +9,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
 #include "base/text/json.h"
 #include "html.h"
+#include "intervals.h"
 
 static bool progress_stands;
 
@@ -81,6 +84,32 @@ static void disk_of(const char *directory, char *text, size_t text_bytes)
         fclose(file);
 }
 
+/* Adds the first line of a file, if there is one. */
+static bool add_line_of(cJSON *object, const char *name, const char *path)
+{
+    char line[128] = "";
+    FILE *file = fopen(path, "re");
+    size_t length = file && fgets(line, sizeof(line), file) ? strlen(line) : 0;
+    while (length > 0 && (line[length - 1] == '\n' || line[length - 1] == ' '))
+        line[--length] = '\0';
+    if (file)
+        fclose(file);
+    return length > 0 && cJSON_AddStringToObject(object, name, line);
+}
+
+/* A partition's model is its parent's. An array or a mapped device has none. */
+static void add_disk_model(cJSON *host, const char *directory)
+{
+    struct stat status;
+    char path[96];
+    for (unsigned up = 0; up < 2 && stat(directory, &status) == 0; up++) {
+        snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/%sdevice/model", major(status.st_dev),
+                 minor(status.st_dev), up ? "../" : "");
+        if (add_line_of(host, "disk_model", path))
+            return;
+    }
+}
+
 cJSON *host_json(const struct bench_options *options)
 {
     struct utsname name;
@@ -93,6 +122,12 @@ cJSON *host_json(const struct bench_options *options)
     cJSON_AddStringToObject(host, "kernel", name.release);
     disk_of(options->directory, text, sizeof(text));
     cJSON_AddStringToObject(host, "disk", text);
+    add_disk_model(host, options->directory);
+    add_line_of(host, "machine", "/sys/class/dmi/id/product_name");
+    cJSON_AddNumberToObject(host, "memory_mib",
+                            (double)(sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE) >> 20));
+    if (!options->net) /* a remote caller's host has no node */
+        return host;
     snprintf(text, sizeof(text), "net_%s", options->net);
     cJSON_AddStringToObject(host, "pmd", strcmp(options->net, "udp") == 0 ? "none" : text);
     return host;
@@ -108,6 +143,7 @@ cJSON *limits_json(const struct bench_limits *limits)
     cJSON *object = cJSON_CreateObject();
     add_known(object, "net_rtt_us_p50", us(limits->net_rtt_ns_p50)); /* one node needs no port */
     cJSON_AddNumberToObject(object, "disk_write_us_p50", us(limits->disk_ns_p50));
+    cJSON_AddNumberToObject(object, "disk_write_us_p99", us(limits->disk_ns_p99));
     cJSON_AddNumberToObject(object, "disk_write_shared_us_p50", us(limits->disk_shared_ns_p50));
     if (limits->disk_crowded_ns_p50 > 0)
         cJSON_AddNumberToObject(object, "disk_write_crowded_us_p50",
@@ -214,6 +250,22 @@ void print_latency(const struct bench_result *result)
            (double)result->appends / result->seconds, (unsigned long)result->errors);
 }
 
+void print_percentile_names(void)
+{
+    for (unsigned p = 0; p < PERCENTILES; p++)
+        printf(" %7s us", percentiles[p].name);
+}
+
+void print_percentiles(const struct leat_histogram *latency)
+{
+    for (unsigned p = 0; p < PERCENTILES; p++) {
+        if (percentile_is_known(&percentiles[p], latency->count))
+            printf(" %10.1f", us(leat_histogram_at(latency, percentiles[p].fraction)));
+        else
+            printf(" %10s", "-");
+    }
+}
+
 /* Pairs of fraction and us, as far as there are values for them; the last is the highest. */
 static void add_percentiles(cJSON *row, const struct leat_histogram *latency)
 {
@@ -239,6 +291,7 @@ void add_latency(cJSON *object, const char *name, const struct leat_histogram *l
     cJSON_AddNumberToObject(row, "p90", us(leat_histogram_at(latency, 0.9)));
     cJSON_AddNumberToObject(row, "p99", us(leat_histogram_at(latency, 0.99)));
     cJSON_AddNumberToObject(row, "p999", us(leat_histogram_at(latency, 0.999)));
+    cJSON_AddNumberToObject(row, "p9999", us(leat_histogram_at(latency, 0.9999)));
     cJSON_AddNumberToObject(row, "max", us(latency->max_ns));
     add_percentiles(row, latency);
 }

@@ -31,6 +31,9 @@ void emit(const struct bench_options *options, cJSON *object);
 
 void print_limits(const struct bench_options *options, const struct bench_limits *limits);
 void print_latency(const struct bench_result *result);
+/* Columns from p50 to the maximum, without a line's end. */
+void print_percentile_names(void);
+void print_percentiles(const struct leat_histogram *latency);
 void print_slowest(const struct bench_result *result);
 /* ", 0.61 ..."; nothing where the limit was not measured. Valid until the next call. */
 const char *over_text(double value, double limit, const char *of);

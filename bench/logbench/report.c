@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "bench.h"
+#include "intervals.h"
 #include "parts.h"
 
 void report_limits(const struct bench_options *options, const struct bench_limits *limits)
@@ -79,11 +80,13 @@ static void print_append(const struct bench_options *options, const struct bench
         print_limits(options, limits);
 }
 
-static void append_json(const struct bench_options *options, const struct bench_limits *limits,
+void report_append_json(const struct bench_options *options, const struct bench_limits *limits,
                         const struct bench_result *result)
 {
     cJSON *object = run_json(options, "append");
     add_result(object, result);
+    if (options->intervals)
+        intervals_add_json(object, options->intervals);
     if (!options->no_limits) {
         cJSON_AddItemToObject(object, "limits", limits_json(limits));
         add_known(object, "ratio_to_limit",
@@ -97,7 +100,7 @@ void report_append(const struct bench_options *options, const struct bench_limit
                    const struct bench_result *result)
 {
     progress_clear();
-    append_json(options, limits, result);
+    report_append_json(options, limits, result);
     if (!options->json)
         print_append(options, limits, result);
 }
@@ -108,7 +111,7 @@ bool report_point(const struct bench_options *options, const struct bench_limits
     static bool headed;
     const struct leat_histogram *latency = &result->latency;
     progress_clear();
-    append_json(options, limits, result);
+    report_append_json(options, limits, result);
     if (!options->json) {
         if (!headed)
             printf("nodes logs        ack   size inflight clients   appends/s    p50 us    p99 us"

@@ -1,109 +1,198 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * logbench report: the standard set of loads against a deployed cluster. The set is fixed, so that
- * the pages of different clusters can be compared. It uses a log of its own, which the attached
- * node leads, and deletes it afterwards.
+ * the pages of different clusters can be compared. It uses a log and then a service of its own,
+ * which the attached node leads, and deletes each afterwards.
  */
-#include <stdio.h>
-#include <stdlib.h>
-#include <unistd.h>
-
-#include "dataplane/clock.h"
-#include "leat/leat.h"
-#include "parts.h"
 #include "standard.h"
 
-#define SETUP_NS        60000000000u
-#define SETUP_STEP_US   20000u
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "call.h"
+#include "echo.h"
+#include "findings.h"
+#include "leat/leat.h"
+#include "parts.h"
+
 #define RETENTION_BYTES (1ull << 30)
 
-static const struct point {
+struct point {
     uint32_t size_bytes, in_flight, rate;
-} points[] = {
-    {64, 1, 0},     {64, 64, 0},        {64, 4096, 0},       {1024, 4096, 0},
-    {65536, 64, 0}, {288, 4096, 10000}, {288, 4096, 100000}, {288, 4096, 500000},
 };
 
-static int fail(const char *what, int rc, const char *why)
-{
-    (void)fprintf(stderr, "logbench: %s: %s%s%s\n", what, leat_error_text(rc), why[0] ? ": " : "",
-                  why);
-    return 1;
-}
+static const struct point append_points[] = {
+    {64, 1, 0},          {64, 64, 0},          {64, 4096, 0},      {1024, 4096, 0},
+    {65536, 64, 0},      {288, 4096, 1000},    {288, 4096, 10000}, {288, 4096, 100000},
+    {288, 4096, 500000}, {288, 4096, 1000000},
+};
 
-static uint32_t own_node(const char *socket)
-{
-    cJSON *status;
-    (void)leat_json_ask(leat_status, socket, &status);
-    uint32_t id = (uint32_t)leat_json_number(status, "node");
-    cJSON_Delete(status);
-    return id;
-}
+static const struct point call_points[] = {
+    {64, 1, 0},          {64, 4096, 0},       {288, 4096, 1000},    {288, 4096, 10000},
+    {288, 4096, 100000}, {288, 4096, 500000}, {288, 4096, 1000000},
+};
 
-/* Leader balancing may have moved the leadership since the last point. */
-static int log_lead_here(const char *socket, uint32_t log)
+static struct bench_options options_at(const struct bench_options *options, struct point point)
 {
-    struct leat_options attach = {.socket = socket};
-    struct leat_client *client = NULL;
-    struct leat_log_info info = {.leader_node = 0};
-    char why[256] = "";
-    uint32_t node = own_node(socket);
-    uint64_t end_ns = leat_clock_monotonic_ns() + SETUP_NS;
-    int rc = leat_attach(&attach, &client);
-    while (client && rc != LEAT_EINVAL && !bench_interrupted &&
-           leat_clock_monotonic_ns() < end_ns) {
-        rc = leat_log_info(client, log, &info);
-        if (rc == LEAT_OK && info.leader_node == node)
-            break;
-        if (rc == LEAT_OK && info.leader_node != 0)
-            rc = leat_transfer(socket, log, node, why, sizeof(why));
-        usleep(SETUP_STEP_US);
-    }
-    leat_detach(client);
-    if (node != 0 && info.leader_node == node)
-        return 0;
-    return fail("this node cannot lead the benchmark's log; run on a node that has a replica",
-                rc == LEAT_OK ? LEAT_EDEADLINE : rc, why);
-}
-
-static int points_run(const struct bench_options *options, struct bench_cluster *cluster,
-                      const struct bench_limits *limits)
-{
-    const size_t count = sizeof(points) / sizeof(points[0]);
     struct bench_options run = *options;
+    run.size_bytes = point.size_bytes;
+    run.in_flight = point.in_flight;
+    run.rate = point.rate;
+    return run;
+}
+
+static void head_print(void)
+{
+    printf("%-17s %6s %9s %9s %9s", "", "bytes", "in flight", "offered/s", "done/s");
+    print_percentile_names();
+    printf(" %7s %10s\n", "failed", "never sent");
+}
+
+/* Returns 1 if nobody reads it. */
+static int row_print(const struct bench_options *run, const char *what, double per_s,
+                     const struct leat_histogram *latency, uint64_t failed, uint64_t behind)
+{
+    if (!run->json) {
+        char offered[16] = "-";
+        if (run->rate > 0)
+            (void)snprintf(offered, sizeof(offered), "%u", run->rate);
+        printf("%-17s %6u %9u %9s %9.0f", what, run->size_bytes, run->in_flight, offered, per_s);
+        print_percentiles(latency);
+        printf(" %7" PRIu64 " %10" PRIu64 "\n", failed, behind);
+    }
+    return fflush(stdout) != 0;
+}
+
+/* ---- appends ---- */
+
+static int append_points_run(const struct bench_options *options, struct bench_cluster *cluster,
+                             const struct bench_limits *limits, cJSON *findings)
+{
+    const size_t count = sizeof(append_points) / sizeof(append_points[0]);
     int failed = 0;
     for (size_t i = 0; i < 2 * count && !failed; i++) {
         static struct bench_result result;
+        struct bench_options run = options_at(options, append_points[i % count]);
         run.replicated = i >= count;
-        run.size_bytes = points[i % count].size_bytes;
-        run.in_flight = points[i % count].in_flight;
-        run.rate = points[i % count].rate;
-        if (log_lead_here(options->attach, cluster->log_ids[0]))
+        if (deployed_lead_here(options->attach, cluster->log_ids[0]))
             return 1;
-        failed = load_run_patiently(&run, cluster, &result) || bench_interrupted ||
-                 !report_point(&run, limits, &result);
+        failed = load_run_patiently(&run, cluster, &result) || bench_interrupted;
+        progress_clear();
+        if (!failed) {
+            findings_look(findings, options->attach);
+            report_append_json(&run, limits, &result);
+            failed = row_print(&run, run.replicated ? "replicated append" : "durable append",
+                               (double)result.appends / result.seconds, &result.latency,
+                               result.errors, result.behind);
+        }
         free(result.timeline);
         result.timeline = NULL;
     }
     return failed;
 }
 
-int standard_run(const struct bench_options *options, struct bench_cluster *cluster,
-                 const struct bench_limits *limits)
+/* The log may exist although its creation has failed, so its name says what to delete. */
+static int log_remove(const char *socket, const char *name)
+{
+    struct leat_log_entry entry;
+    char why[256] = "";
+    deployed_hold_signals(true);
+    int rc = leat_log_find(socket, name, &entry);
+    if (rc == LEAT_OK)
+        rc = leat_log_delete(socket, entry.log, why, sizeof(why));
+    deployed_hold_signals(false);
+    if (rc == LEAT_OK || rc == LEAT_ENOTFOUND)
+        return 0;
+    (void)fprintf(stderr, "logbench: the log %s may be left (%s): run leat log rm %s\n", name,
+                  leat_error_text(rc), name);
+    return 1;
+}
+
+static int appends_run(const struct bench_options *options, struct bench_cluster *cluster,
+                       const struct bench_limits *limits, cJSON *findings)
 {
     struct leat_log_entry settings = {.retention_bytes = RETENTION_BYTES, .accepts_replicated = 1};
     char why[256] = "";
     uint32_t log = 0;
-    (void)snprintf(settings.name, sizeof(settings.name), "logbench-%d", (int)getpid());
-    int rc = leat_log_create(options->attach, &settings, SETUP_NS, &log, why, sizeof(why));
-    if (rc != LEAT_OK)
-        return fail("cannot create the benchmark's log", rc, why);
+    deployed_name(settings.name);
+    deployed_hold_signals(true);
+    int rc = leat_log_create(options->attach, &settings, DEPLOYED_SETUP_NS, &log, why, sizeof(why));
+    deployed_hold_signals(false);
+    if (rc == LEAT_OK && !options->json)
+        head_print();
     cluster->log_ids = &log;
-    int failed = points_run(options, cluster, limits);
+    int failed = rc == LEAT_OK ? append_points_run(options, cluster, limits, findings)
+                               : deployed_fail("cannot create the benchmark's log", rc, why);
     cluster->log_ids = NULL;
-    rc = leat_log_delete(options->attach, log, why, sizeof(why));
-    if (rc != LEAT_OK)
-        (void)fprintf(stderr, "logbench: log %s is left: delete it with leat log rm (%s)\n",
-                      settings.name, leat_error_text(rc));
+    return log_remove(options->attach, settings.name) || failed;
+}
+
+/* ---- calls ---- */
+
+/* As with appends, a load in which nothing has ended is repeated for longer. */
+static int call_point_run(struct bench_options *run, const struct echo *echo)
+{
+    static struct call_result result;
+    const struct leat_histogram *failures = &result.latencies[CALL_FAILED];
+    struct input commands;
+    int failed = input_commands(run, &commands) || echo_lead_here(echo);
+    for (unsigned tries = 0; !failed; tries++, run->seconds *= 4) {
+        free(result.timeline);
+        failed = call_load(run, run->attach, echo->name, &commands, &result);
+        if (result.calls > 0 || failures->count > 0 || tries == 2)
+            break;
+    }
+    progress_clear();
+    if (!failed && (result.calls == 0 || result.sessions_lost > 0)) {
+        const char *reason = result.first_reasons[CALL_FAILED];
+        (void)fprintf(stderr, "logbench: the calls to the echo failed: %s\n",
+                      reason[0] ? reason : "none has ended; is the machine busy?");
+        failed = 1;
+    }
+    if (!failed) {
+        emit(run, call_json(run, &commands, &result));
+        failed = row_print(run, run->call.is_direct ? "call, direct" : "call, logged",
+                           (double)result.calls / run->seconds, &result.latencies[CALL_APPLIED],
+                           failures->count, result.behind);
+    }
+    free(result.timeline);
+    result.timeline = NULL;
+    input_release(&commands);
     return failed;
+}
+
+static int calls_run(const struct bench_options *options, cJSON *findings)
+{
+    const size_t count = sizeof(call_points) / sizeof(call_points[0]);
+    const char *obstacle = echo_obstacle(options->attach, false);
+    struct echo echo;
+    if (obstacle) {
+        (void)fprintf(stderr, "logbench: warning: calls are not measured: %s\n", obstacle);
+        cJSON_AddStringToObject(findings, "calls_left_out", obstacle);
+        return 0;
+    }
+    progress(options, "creating the echo");
+    int failed = echo_start(&echo, options->attach, false, 0);
+    for (size_t i = 0; i < 2 * count && !failed; i++) {
+        struct bench_options run = options_at(options, call_points[i % count]);
+        run.call.is_direct = i >= count;
+        failed = call_point_run(&run, &echo);
+    }
+    return echo_stop(&echo) || failed;
+}
+
+int standard_run(const struct bench_options *options, struct bench_cluster *cluster,
+                 const struct bench_limits *limits)
+{
+    cJSON *findings = findings_begin(options, limits);
+    progress_clear();
+    findings_look(findings, options->attach);
+    if (bench_interrupted || appends_run(options, cluster, limits, findings) || bench_interrupted ||
+        calls_run(options, findings) || bench_interrupted) {
+        cJSON_Delete(findings);
+        return 1;
+    }
+    findings_end(options, limits, findings);
+    return 0;
 }

@@ -5,6 +5,11 @@ test('bench logbench', python,
 test('bench logbench, basics', python,
   args: [files('test_logbench.py'), logbench, 'refused'], depends: [leatd, leat, libleat.get_shared_lib()],
   env: system_env, protocol: 'tap', timeout: 120, suite: ['system', 'unsanitized'])
+foreach stage : ['short', 'slow']
+  test('bench calls' + (stage == 'slow' ? ', slow' : ''), python, args: [files('test_calls.py'), stage],
+    depends: tally_depends + [logbench, leat_grpc], env: apps_env, protocol: 'tap', timeout: 600,
+    is_parallel: stage == 'short', suite: ['system', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+endforeach
 foreach name, bound : {'members': 600, 'txn': 300, 'topics': 300}
   test('bench ' + name, python,
     args: [files('test_' + name + '.py'), logbench], depends: [leatd, leat, libleat.get_shared_lib()],

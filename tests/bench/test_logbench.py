@@ -219,7 +219,7 @@ def sustain(folder):
                 break
         sections = sections_of(path)
         rows = {name: text.count("<tr>") for name, text in sections.items()}
-        check(sections["rate"].count('class="mark"') > 0 and rows["sustained"] == 8 and rows["limits"] == 10, f"the page: {rows}")
+        check(sections["rate"].count('class="mark"') > 0 and rows["sustained"] == 8 and rows["limits"] == 11, f"the page: {rows}")
     latency_is_sane(seen["latency_us"])
     line, log = seen["timeline"], seen["log_bytes"]
     check(log >= 16384 * (seen["appends"] - 64), f"{seen['appends']} appends, {log} bytes of log")
@@ -384,6 +384,7 @@ def refused(folder):
                           (["sustain", "--retain", "1500K"], "in steps of 1MiB"), (["apend"], "did you mean 'append'"),
                           (["limits", "--f", "kill", "--id", "spin", "--p", "rack", "--pa", "1ms"], "--profile is not for"),
                           (["append", "--secnds", "1"], "did you mean '--seconds'"), (["append", "--json=1"], "takes no value"),
+                          (["limits", "--c", "1", "--se", "1", "--t", "1"], "--clients is not for"),
                           (["append", "--size", "1", "KiB"], "argument KiB"), (["append", "-x1"], "unknown option -x1")):
         done = run(folder, *words, code=(2,))
         check(reason in done.stderr and "--help" in done.stderr and done.stderr.count("\n") == 1,
@@ -527,6 +528,14 @@ def page(folder):
         check(rows["measured"] == 13, f"sweep: {rows}")
         curves, _ = drawn(path + "#size=1024&clients=2&inflight=4")
         check(len(curves["percentiles"]) == 1 and curves["throughput"] == [2], f"of one: {curves}")
+        with open(path, encoding="utf-8") as file:  # all six lines: colours must not also name the points
+            text = file.read()
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(text.replace("CURVES = 16", "CURVES = 32"))
+        chart = sections_of(path)["throughput"]
+        check(chart.count('class="curve"') == 6 and "<circle" not in chart.split('class="key"', 1)[1], "a colour has two meanings")
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(text)
         # the first look has no more curves than can be told from each other; the rest is a choice away
         seen = sections_of(path)
         check(seen["percentiles"].count('class="curve"') <= 8 and "of 12" in seen["percentiles"], "too much at once")
@@ -535,27 +544,7 @@ def page(folder):
         check(os.listdir(place) == ["page.html"], f"left: {os.listdir(place)}")
 
 
-def report(folder):
-    """The standard set runs on a follower's host too, and leaves a page and no log."""
-    cluster = Cluster(3)
-    try:
-        leader = cluster.start()
-        socket = next(node for node in cluster.nodes if node is not leader).socket
-        with tempfile.TemporaryDirectory() as place:
-            path = os.path.join(place, "page.html")
-            out = run(folder, "report", "--attach", socket, "--html", path, "--seconds", "0.2", "--warm", "0", "--no-limits", "--json").stdout
-            rows = [json.loads(line) for line in out.splitlines()]
-            check(len({(row["ack"], row["size"], row["inflight"], row.get("rate")) for row in rows}) == 16, f"{len(rows)} loads")
-            check(all(row["appends"] > 0 and row["errors"] == 0 for row in rows), "a load did nothing")
-            check(drawn(path)[1]["measured"] == 17, "the page's table")
-        logs = subprocess.run([LEAT, "log", "ls", "--socket", socket], capture_output=True, text=True, check=True).stdout
-        check("default" in logs and "logbench" not in logs, logs)
-        check("needs --attach" in run(folder, "report", code=(2,)).stderr, "without a node")
-    finally:
-        cluster.close()
-
-
-TESTS = [report, appends, networks, open_loop, stall_within, stall_at_the_end, lost_at_the_end, tail, counted_by_the_log, replay_of_files, breakdown, sustain,
+TESTS = [appends, networks, open_loop, stall_within, stall_at_the_end, lost_at_the_end, tail, counted_by_the_log, replay_of_files, breakdown, sustain,
          sustain_sees_a_stall, sustain_counts_what_is_written, elections_are_marked, failover, sweep, sweep_outlasts_a_stall, scale, page,
          refused, unused, interrupted, interrupted_in_its_load, unread, killed]
 
