@@ -199,9 +199,11 @@ def hdr_histogram_reads_the_files(cluster: Cluster) -> None:
 def a_private_cluster_is_removed(cluster: Cluster) -> None:
     place = Path(cluster.dir, "place")
     place.mkdir()
-    run = called(cluster, "--local", 3, "--net", "udp", "--directory", place, "--in-flight", 4, "--sessions", 3, *BRIEF)
-    check(run["calls"] > 0 and run["calls"] == sum(run["timeline"]["calls"]) and not os.listdir(place), run)
-    check(run["calls"] <= run["latency_us"]["count"] <= run["calls"] + 12, run)
+    for count in 1, 1, 1, 3:  # a lone node can lead before it has its feature level
+        run = called(cluster, "--local", count, "--net", "udp", "--directory", place, "--in-flight", 4, "--sessions", 3,
+                     *BRIEF)
+        check(run["calls"] == sum(run["timeline"]["calls"]) and not os.listdir(place), run)
+        check(run["calls"] <= run["latency_us"]["count"] <= run["calls"] + 12, run)
 
 
 def report_words(cluster: Cluster, leader: object) -> tuple[object, ...]:
