@@ -5,7 +5,7 @@
  *   main.c            options, the turn, the tick, shutdown
  *   client.c          a connection: nghttp2's callbacks, and the limits on its frames
  *   request.c         takes a stream through its login to its method, and checks its deadlines
- *   session_stream.c, call.c, query.c, health.c     the methods
+ *   session_stream.c, call.c, query.c, health.c, reflection.c     the methods
  *   shared_*.c        the method Sessions. See shared.h
  *   sessions.c        the sessions that the gateway carries, and their limits
  *   targets.c         the open services
@@ -334,6 +334,7 @@ void shared_serve(struct stream *stream);
 void call_serve(struct stream *stream);
 void query_serve(struct stream *stream);
 void health_serve(struct stream *stream);
+void reflection_serve(struct stream *stream);
 
 void session_stream_tick(struct stream *stream);
 void shared_tick(struct stream *stream);
@@ -343,6 +344,9 @@ void replies_send(void);
 /* Closes the client's unary sessions: those that are idle or revoked, or all. */
 void calls_review(struct client *client, bool closes_all);
 void health_publish(void);
+/* False: there is no memory. */
+bool reflection_start(void);
+void reflection_stop(void);
 
 /* ---- request.c ---- */
 

@@ -37,6 +37,8 @@ static enum method method_of(struct text path)
         [METHOD_SESSIONS] = "/leat.v1.Services/Sessions",
         [METHOD_CHECK] = "/grpc.health.v1.Health/Check",
         [METHOD_WATCH] = "/grpc.health.v1.Health/Watch",
+        [METHOD_REFLECT] = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
+        [METHOD_REFLECT_ALPHA] = "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
     };
     for (enum method method = METHOD_CALL; method < METHOD_COUNT; method++) {
         if (text_is(path, paths[method]))
@@ -168,7 +170,7 @@ struct problem head_problem(const struct head *head)
                                 "expected a POST with the content-type application/grpc"};
     if (head->method == METHOD_NONE)
         return (struct problem){STATUS_UNIMPLEMENTED,
-                                "no such method: see /usr/share/leat/leat.proto"};
+                                "no such method: see leat.proto, or ask by reflection"};
     return (struct problem){0};
 }
 

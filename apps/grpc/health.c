@@ -5,21 +5,23 @@
 #include "grpc.h"
 #include "health.pb-c.h"
 
+#define SERVING_STATUS(name) GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__##name
+
 static struct streams watchers, unknown_watchers;
 
 static void status_send(struct stream *stream, bool is_known)
 {
-    Health__Response response = HEALTH__RESPONSE__INIT;
-    response.status = !is_known ? HEALTH__RESPONSE__STATUS__SERVICE_UNKNOWN
-                      : gateway_is_healthy() && !grpc.is_stopping
-                          ? HEALTH__RESPONSE__STATUS__SERVING
-                          : HEALTH__RESPONSE__STATUS__NOT_SERVING;
+    Grpc__Health__V1__HealthCheckResponse response = GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__INIT;
+    response.status = !is_known                                   ? SERVING_STATUS(SERVICE_UNKNOWN)
+                      : gateway_is_healthy() && !grpc.is_stopping ? SERVING_STATUS(SERVING)
+                                                                  : SERVING_STATUS(NOT_SERVING);
     stream_send(stream, &response.base);
 }
 
 void health_serve(struct stream *stream)
 {
-    const Health__Request *request = stream_peek(stream, &health__request__descriptor);
+    const Grpc__Health__V1__HealthCheckRequest *request =
+        stream_peek(stream, &grpc__health__v1__health_check_request__descriptor);
     if (!request)
         return;
     bool is_known = !request->service[0] || strcmp(request->service, "leat.v1.Services") == 0;

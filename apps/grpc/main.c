@@ -60,7 +60,7 @@ static int grpc_start(void)
         gateway_say("run leat-grpc as the node's user");
         return rc;
     }
-    if (!clients_start()) {
+    if (!clients_start() || !reflection_start()) {
         gateway_say("out of memory");
         return LEAT_ENOMEM;
     }
@@ -99,6 +99,7 @@ static void grpc_stop(void)
 {
     targets_stop();
     clients_stop();
+    reflection_stop();
     uv_close((uv_handle_t *)&step_timer, NULL);
     uv_close((uv_handle_t *)&tick_timer, NULL);
 }

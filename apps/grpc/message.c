@@ -63,7 +63,8 @@ struct problem message_measure(const uint8_t *input, size_t input_bytes, size_t 
         return (struct problem){STATUS_INVALID_ARGUMENT, "a message has a malformed prefix"};
     if (length > bytes_max)
         return (struct problem){STATUS_RESOURCE_EXHAUSTED,
-                                "the message is larger than 4 MiB, or 1 KiB for a health check"};
+                                "the message is larger than 4 MiB, or 1 KiB for a health check "
+                                "or reflection"};
     *ret_bytes = input_bytes - PREFIX_BYTES >= length ? PREFIX_BYTES + length : 0;
     return (struct problem){0};
 }

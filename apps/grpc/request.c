@@ -50,6 +50,8 @@ void requests_serve(void)
         [METHOD_SESSIONS] = shared_serve,
         [METHOD_CHECK] = health_serve,
         [METHOD_WATCH] = health_serve,
+        [METHOD_REFLECT] = reflection_serve,
+        [METHOD_REFLECT_ALPHA] = reflection_serve,
     };
     while (grpc.due.first) {
         struct stream *stream = grpc.due.first;

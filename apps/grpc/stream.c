@@ -12,10 +12,10 @@
 
 #include "grpc.h"
 
-#define HEALTH_MESSAGE_BYTES 1024u
-#define FIRST_WINDOW         ((size_t)NGHTTP2_INITIAL_WINDOW_SIZE)
-#define SESSION_WINDOW       (2u << 20)
-#define GRANTED_BYTES_MAX    (32u << 20) /* of all streams of a connection */
+#define SMALL_MESSAGE_BYTES 1024u /* of the methods that need no login */
+#define FIRST_WINDOW        ((size_t)NGHTTP2_INITIAL_WINDOW_SIZE)
+#define SESSION_WINDOW      (2u << 20)
+#define GRANTED_BYTES_MAX   (32u << 20) /* of all streams of a connection */
 
 struct grpc grpc;
 
@@ -120,7 +120,7 @@ void *stream_peek(struct stream *stream, const ProtobufCMessageDescriptor *type)
     const uint8_t *at = left > 0 ? stream->input.bytes + stream->taken_bytes : NULL;
     void *message = NULL;
     struct problem problem = message_measure(
-        at, left, stream->head.method >= METHOD_CHECK ? HEALTH_MESSAGE_BYTES : MESSAGE_BYTES,
+        at, left, stream->head.method >= METHOD_CHECK ? SMALL_MESSAGE_BYTES : MESSAGE_BYTES,
         &stream->message_bytes);
     if (stream->message_bytes > 0)
         problem =

@@ -15,8 +15,9 @@ leat-grpc - call and query Leat's services over gRPC
 # DESCRIPTION
 
 *leat-grpc* serves replicated services to callers on other hosts. Run one beside each node, as the
-node's user. It has the methods Call, Query, Session and Sessions of /usr/share/leat/leat.proto, and
-gRPC's health service. /usr/share/doc/leat/gateways/grpc.md has the guarantees, and links to the
+node's user. It has the methods Call, Query, Session and Sessions of leat.proto, which is installed
+in share/leat under /usr or /usr/local. It also has gRPC's health service and server reflection,
+which need no login. /usr/share/doc/leat/gateways/grpc.md has the guarantees, and links to the
 limits.
 
 *user* manages the users of all gateways. Each request has its login in the metadata

@@ -10,6 +10,7 @@
 #include "fuzz.h"
 #include "health.pb-c.h"
 #include "leat.pb-c.h"
+#include "reflection.pb-c.h"
 #include "remote/entries.h"
 #include "wire.h"
 
@@ -225,8 +226,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length)
         [METHOD_QUERY] = &leat__v1__query_request__descriptor,
         [METHOD_SESSION] = &leat__v1__session_request__descriptor,
         [METHOD_SESSIONS] = &leat__v1__sessions_request__descriptor,
-        [METHOD_CHECK] = &health__request__descriptor,
-        [METHOD_WATCH] = &health__request__descriptor,
+        [METHOD_CHECK] = &grpc__health__v1__health_check_request__descriptor,
+        [METHOD_WATCH] = &grpc__health__v1__health_check_request__descriptor,
+        [METHOD_REFLECT] = &reflection__request__descriptor,
+        [METHOD_REFLECT_ALPHA] = &reflection__request__descriptor,
     };
     struct fuzz_input input = {bytes, length};
     struct head head = {0};

@@ -30,9 +30,9 @@ Code = grpc.StatusCode
 GENERATED = tempfile.mkdtemp(prefix="leat-proto-")
 atexit.register(shutil.rmtree, GENERATED)
 must_run("protoc", f"--python_out={GENERATED}", f"-I{ROOT}/service/remote", f"-I{ROOT}/apps/grpc", "leat.proto",
-         "health.proto")
+         "health.proto", "reflection.proto")
 sys.path.insert(0, GENERATED)
-pb, health = importlib.import_module("leat_pb2"), importlib.import_module("health_pb2")
+pb, health, reflection = (importlib.import_module(f"{name}_pb2") for name in ("leat", "health", "reflection"))
 
 
 def basic(login):
@@ -117,10 +117,17 @@ class Remote:
             request, timeout, basic(login or self.login)).data.decode()
 
     def health(self, name=""):
-        return self.method("/grpc.health.v1.Health/Check", health.Response)(health.Request(service=name), WAIT).status
+        return self.method("/grpc.health.v1.Health/Check", health.HealthCheckResponse)(
+            health.HealthCheckRequest(service=name), WAIT).status
 
     def watch(self):
-        return self.method("/grpc.health.v1.Health/Watch", health.Response, "unary_stream")(health.Request(), 4 * WAIT)
+        return self.method("/grpc.health.v1.Health/Watch", health.HealthCheckResponse, "unary_stream")(
+            health.HealthCheckRequest(), 4 * WAIT)
+
+    def reflect(self, *requests, version="v1"):
+        path = f"/grpc.reflection.{version}.ServerReflection/ServerReflectionInfo"
+        return list(self.method(path, reflection.Response, "stream_stream")(
+            (reflection.Request(**fields) for fields in requests), WAIT))
 
     def session(self, *calls, login=None, name=None, timeout_ns=3600 * SECOND, token=None, **fields):
         session = Session(self, login or self.login, token)

@@ -4,8 +4,11 @@
 import json
 
 import grpc
+from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from remote import (PATIENCE, SECOND, Code, Gateway, Remote, Service, add_user, allow, certificate, check, fails,
                     health, main, nodes, pb, run, same, served, unless_away, until)
+
+SERVING, NOT_SERVING = health.HealthCheckResponse.SERVING, health.HealthCheckResponse.NOT_SERVING
 
 
 def commands(service, value):
@@ -91,7 +94,7 @@ def unary_calls_share_a_session(cluster):
     fails(lambda: remote.call("echo", name="absent"), Code.NOT_FOUND, "absent", error=-32)
     fails(lambda: remote.call("echo", name="a b"), Code.INVALID_ARGUMENT, "name")
     fails(lambda: remote.method("/leat.v1.Services/Append", pb.CallResponse)(pb.CallRequest()), Code.UNIMPLEMENTED)
-    same((remote.health(), remote.health("leat.v1.Services")), (health.Response.SERVING,) * 2, "the health")
+    same((remote.health(), remote.health("leat.v1.Services")), (SERVING,) * 2, "the health")
     fails(lambda: remote.health(service.name), Code.NOT_FOUND)
     session = remote.call("who").split()[0]
     same(service.events("open"), ["grpc 127.0.0.1"], "the sessions")
@@ -132,6 +135,32 @@ def queries_append_nothing(cluster):
     same(remote.query("total"), "3", "the next process's answer")
 
 
+def reflection_needs_no_login(cluster):
+    gateway = Gateway(cluster.start(), "grpc", metrics=True).start()
+    add_user(gateway, "ann", 4001)
+    until(lambda: gateway.metric("users"), "the gateway to know the user")
+    remote = Remote(gateway, Service(cluster, name="none"))
+    for version in "v1", "v1alpha":
+        listed, = remote.reflect({"services": "", "host": "h"}, version=version)
+        same(([each.name for each in listed.services.services], listed.host, listed.request.WhichOneof("kind")),
+             (["leat.v1.Services", "grpc.health.v1.Health"], "h", "services"), "the list")
+    symbols = "Services", "Services.Call", "CallRequest", "CallRequest.data", "SessionResponse.kind", "APPLIED"
+    for answer in remote.reflect({"file_name": "leat.proto"}, *({"symbol": f"leat.v1.{name}"} for name in symbols)):
+        file = FileDescriptorProto.FromString(*answer.files.files)
+        same([each.name for each in file.message_type], list(pb.DESCRIPTOR.message_types_by_name), "the types")
+    nested, extended = remote.reflect({"symbol": "grpc.health.v1.HealthCheckResponse.ServingStatus"},
+                                      {"extensions_of": "leat.v1.Open"})
+    same((FileDescriptorProto.FromString(*nested.files.files).name, extended.extensions_of.name),
+         ("health.proto", "leat.v1.Open"), "the answers")
+    unknown = [{"symbol": name} for name in ("", "leat.v1", "leat.v1.", "leat.v1.Services.Append", "leat.v1.Call")]
+    unknown += [{"file_name": "a.proto"}, {"extensions_of": "leat.v1.Services"},
+                {"extension": {"type": "leat.v1.Open"}}]
+    same([answer.error.status for answer in remote.reflect(*unknown, {})], [5] * len(unknown) + [3], "the errors")
+    same((remote.reflect(), len(remote.reflect(*[{"file_name": "leat.proto", "host": "h" * 900}] * 200))), ([], 200),
+         "no requests, and more than a window of them")
+    fails(lambda: remote.reflect({"symbol": "x" * 2000}), Code.RESOURCE_EXHAUSTED, "1 KiB")
+
+
 def logins_keep_their_identities(cluster):
     cluster.start()
     cert, key = certificate(cluster)
@@ -148,7 +177,7 @@ def logins_keep_their_identities(cluster):
             same(future.result().data.split()[1], b"4001" if login == ann else b"4002", "the uid")
         else:
             fails(future.result, Code.PERMISSION_DENIED if login == eve else Code.UNAUTHENTICATED)
-    same(remote.health(), health.Response.SERVING, "the health without a login")
+    same(remote.health(), SERVING, "the health without a login")
 
     of_ann, of_bob = (remote.session("echo secret", login=login).opened() for login in (ann, bob))
     remote.session(login=ann).fails(Code.RESOURCE_EXHAUSTED, "--user-sessions", error=-9)
@@ -175,14 +204,14 @@ def an_appended_call_is_never_unavailable(cluster):
     remote = Remote(gateway, service, options=[("grpc.service_config", config), ("grpc.enable_retries", 1)])
     same(remote.call("add 1"), "1", "the first reply")
     session, watch = remote.session().opened(), remote.watch()
-    same(next(watch).status, health.Response.SERVING, "the health")
+    same(next(watch).status, SERVING, "the health")
     with service.process.paused():
         future = remote.start("add 10")
         until(lambda: commands(service, b"add 10"), "the call in the log")
         gateway.stop()
     fails(future.result, Code.UNKNOWN, "the outcome of the call is unknown")
     session.fails(Code.ABORTED, "stops")
-    same(next(watch).status, health.Response.NOT_SERVING, "the health at the stop")
+    same(next(watch).status, NOT_SERVING, "the health at the stop")
     gateway.start()
     Remote(gateway, service).session(session=session.id, position=session.position).opened()
     same(Remote(gateway, service).call("add 0"), "11", "the total")
@@ -198,14 +227,14 @@ def an_unhealthy_gateway_sends_its_callers_away(cluster):
     for node in cluster.nodes[1:]:
         node.pause()
     future = remote.start("add 10")
-    same(next(watch).status, health.Response.NOT_SERVING, "the health")
+    same(next(watch).status, NOT_SERVING, "the health")
     session.fails(Code.ABORTED)
     fails(future.result, Code.UNKNOWN, "unknown")
     fails(lambda: remote.call("add 100"), Code.UNAVAILABLE, "majority")
     remote.session().fails(Code.UNAVAILABLE, "majority")
     for node in cluster.nodes[1:]:
         node.go_on()
-    same(next(watch).status, health.Response.SERVING, "the health afterwards")
+    same(next(watch).status, SERVING, "the health afterwards")
     check(session.resume_with(remote, "add 1000", 2) in ("1002", "1012"), "the total")
 
 
@@ -235,5 +264,5 @@ if __name__ == "__main__":
     main(a_session_survives_its_gateway, a_session_has_events_and_outcomes, a_pipeline_is_held_back_and_complete,
          unary_calls_share_a_session, queries_append_nothing, logins_keep_their_identities,
          an_appended_call_is_never_unavailable, (an_unhealthy_gateway_sends_its_callers_away, nodes(3)),
-         a_refused_unary_call_opens_one_session, a_gateway_outlives_its_node,
+         a_refused_unary_call_opens_one_session, a_gateway_outlives_its_node, reflection_needs_no_login,
          (an_old_service_is_refused, nodes(1) | {"feature_level": 6}))

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""grpc-go and grpcurl call and query from leat.proto alone, over TLS with a login."""
+"""grpc-go and grpcurl call and query, from leat.proto alone and by reflection, over TLS with a login."""
 import base64
 import json
 import re
@@ -43,17 +43,27 @@ def grpcurl(cluster):
     module = go(cluster, "build", "github.com/fullstorydev/grpcurl/cmd/grpcurl")
     service, address, cert, login = secured(cluster)
 
-    def curl(method, *requests):
-        done = subprocess.run([f"{module}/grpcurl", "-cacert", cert, "-import-path", PROTO, "-proto", "leat.proto",
-                               "-H", ": ".join(basic(login)[0]), "-d", " ".join(map(json.dumps, requests)), address,
-                               f"leat.v1.Services/{method}"], capture_output=True, text=True, timeout=WAIT, check=False)
+    def run(*words):
+        return subprocess.run([f"{module}/grpcurl", "-cacert", cert, *words], capture_output=True, text=True,
+                              timeout=WAIT, check=False)
+
+    def curl(method, *requests, schema=()):
+        done = run(*schema, "-H", ": ".join(basic(login)[0]), "-d", " ".join(map(json.dumps, requests)), address,
+                   f"leat.v1.Services/{method}")
         return done.stderr or [json.loads(text) for text in re.findall(r"^\{.*?^\}", done.stdout, re.M | re.S)]
 
     def coded(text):
         return base64.b64encode(text.encode()).decode()
 
     same(curl("Call", {"service": service.name, "data": coded("add 5")}), [{"data": coded("5")}], "the reply")
-    same(curl("Query", {"service": service.name, "data": coded("total")}), [{"data": coded("5")}], "the answer")
+    for schema in (), ("-import-path", PROTO, "-proto", "leat.proto"):
+        same(curl("Query", {"service": service.name, "data": coded("total")}, schema=schema), [{"data": coded("5")}],
+             "the answer")
+    same(run(address, "list").stdout.split(), ["grpc.health.v1.Health", "leat.v1.Services"], "the services")
+    check("// Applies one command" in run(address, "describe").stdout, "the description has no comments")
+    check("SERVING" in run(address, "grpc.health.v1.Health/Check").stdout, "the health")
+    check("Symbol not found" in run(address, "describe", "leat.v1.None").stderr, "an unknown symbol")
+    check("Unauthenticated" in run(address, "leat.v1.Services/Call").stderr, "a call without a login")
     said = curl("Call", {"service": service.name, "data": coded("what")})
     check("FailedPrecondition" in said and "unknown verb" in said, said)
     opened, *rest = curl("Session", {"open": {"service": service.name}}, {"calls": [coded("add 1")] * 2})
