@@ -52,6 +52,8 @@ _timeout_ns_
 
 _session_timeout_ns_
 	The silence after which the session expires, from 1 s to 1 h. 0 stands for 10 s.
+	$LEAT_SESSION_TIMEOUT_SECONDS, from 1 to 3600, raises the timeout of every session to at least
+	that. It is for a program that stands at a debugger's breakpoint.
 
 _in_flight_max_
 	The most calls whose reply was not taken, up to 32,768. 0 stands for 4,096.

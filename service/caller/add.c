@@ -31,11 +31,12 @@ static int session_attach(struct caller_session *session,
 {
     struct leat_caller *caller = session->caller;
     const char *label = options->label ? options->label : "";
+    uint64_t timeout_ns =
+        options->session_timeout_ns != 0 ? options->session_timeout_ns : caller->session_timeout_ns;
     const struct proxy_request request = {.wants_events = caller->wants_events,
                                           .label = {label, strlen(label)},
-                                          .timeout_ns = options->session_timeout_ns != 0
-                                                            ? options->session_timeout_ns
-                                                            : caller->session_timeout_ns,
+                                          .timeout_ns =
+                                              greater(timeout_ns, caller->least_session_timeout_ns),
                                           .window = (uint64_t)session->window};
     char why[REMOTE_WHY_BYTES];
     if (!caller->remote)

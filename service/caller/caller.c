@@ -17,6 +17,8 @@
 #define ATTACH_NS     (5 * SECOND)
 #define CLOSE_NS      (2 * SECOND)
 
+#define TIMEOUT_VARIABLE "LEAT_SESSION_TIMEOUT_SECONDS"
+
 #define KNOWN_FLAGS                                                                                \
     ((uint32_t)(LEAT_CALLER_EVENTS | LEAT_CALLER_DIRECT | LEAT_CALLER_TLS |                        \
                 LEAT_CALLER_QUERIES_ONLY | LEAT_CALLER_SESSIONS))
@@ -27,6 +29,22 @@ remote_options(const struct leat_caller_options *options)
     static const struct leat_caller_remote_options none;
     return options->size >= sizeof(none) ? (const struct leat_caller_remote_options *)options
                                          : &none;
+}
+
+/* A debugger also stops the thread that keeps the sessions alive. */
+static int take_environment(struct leat_caller *caller)
+{
+    const char *text = secure_getenv(TIMEOUT_VARIABLE);
+    if (!text || !text[0])
+        return LEAT_OK;
+    uint64_t seconds = text[strspn(text, "0123456789")] == 0 ? strtoull(text, NULL, 10) : 0;
+    if (seconds == 0 || seconds > SESSION_TIMEOUT_MAX_NS / SECOND)
+        return store_explain(&caller->store, LEAT_EINVAL,
+                             "$" TIMEOUT_VARIABLE " is '%.40s', expected a number from 1 to 3600",
+                             text);
+    caller->least_session_timeout_ns = seconds * SECOND;
+    caller->session_timeout_ns = greater(caller->session_timeout_ns, seconds * SECOND);
+    return LEAT_OK;
 }
 
 static int take_options(struct leat_caller *caller, const struct leat_caller_options *options)
@@ -63,7 +81,7 @@ static int take_options(struct leat_caller *caller, const struct leat_caller_opt
     while (caller->queries.deadline_mask + 1 < caller->in_flight_max)
         caller->queries.deadline_mask = 2 * caller->queries.deadline_mask + 1;
     caller->slots = calloc(caller->has_many ? CALLER_SLOTS : 1, sizeof(struct caller_session *));
-    return caller->slots ? LEAT_OK : LEAT_ENOMEM;
+    return caller->slots ? take_environment(caller) : LEAT_ENOMEM;
 }
 
 /* ---- opening ---- */

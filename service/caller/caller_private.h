@@ -93,6 +93,7 @@ struct leat_caller {
     struct remote_link *remote;
     struct caller_session *sole; /* NULL: it has many sessions, or is only for queries */
     uint64_t timeout_ns, session_timeout_ns, spin_ns;
+    uint64_t least_session_timeout_ns; /* from the environment; 0: none */
     uint32_t in_flight_max;
     int64_t window_bytes; /* of each session */
     bool wants_events, is_direct, has_many;

@@ -2,9 +2,11 @@
 """A call is applied once, for its user, and a session ends only by its caller's silence (SV7)."""
 import os
 import time
+from unittest import mock
 
 from mixed_runs import MixedRuns
-from rig import CALL, CLOSE, OPEN, VERSION, Service, as_user, check, main, nodes, run, same, until
+from rig import CALL, CLOSE, OPEN, VERSION, Service, Tally, as_user, check, main, nodes, python_binding
+from rig import run, same, until
 from cluster import skip_unless_root
 
 USER = 65531
@@ -35,6 +37,24 @@ def sv7_sv10_records_of_another_user_are_void(cluster):
         service.append(b"add 100")
     as_user(USER, forge)
     same(caller("call", "add 1"), ["101"], "the reply")
+
+
+def the_environment_lengthens_a_sessions_timeout(cluster):
+    service = Service(cluster)
+    service.serve()
+
+    def driver(seconds):
+        return Tally(cluster, "c", service.node, LEAT_SESSION_TIMEOUT_SECONDS=seconds)
+    for seconds, own_ms in ("600", 2000), ("600", 900_000), ("", 300_000):
+        service.caller(within=driver(seconds), session_ms=own_ms)
+    with mock.patch.dict(os.environ, LEAT_SESSION_TIMEOUT_SECONDS="700"):
+        with python_binding().attach(service.node.socket) as client, client.sessions(service.name) as sessions:
+            sessions.open("own", session_timeout=2)
+            same(sorted(row["timeout_ns"] // 10 ** 9 for row in service.do("sessions")["sessions"]),
+                 [300, 600, 700, 900], "the timeouts")
+    for seconds in "0", "3601", "10m", "-1", "9" * 30:
+        driver(seconds).refuses("EINVAL", "open", service.node.socket, service.name, "ann", 1000, 1000,
+                                saying=f"LEAT_SESSION_TIMEOUT_SECONDS is '{seconds}'")
 
 
 def sv7_only_a_silent_caller_expires(cluster):
@@ -74,4 +94,5 @@ if __name__ == "__main__":
     main((sv7_a_number_counts_once, nodes(1)),
          (sv7_sv10_records_of_another_user_are_void, nodes(1, more=f"clients: {{uids: [{USER}]}}\n")),
          (sv7_only_a_silent_caller_expires, nodes(1)), (sv7_an_outage_ends_no_session, nodes(1)),
+         (the_environment_lengthens_a_sessions_timeout, nodes(1)),
          (health_reports_a_service_without_room_for_a_session, nodes(1)))
