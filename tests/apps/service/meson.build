@@ -4,8 +4,8 @@ service_echo = executable('echo', 'echo.c', dependencies: service_dep,
   c_args: '-fno-lto') # so that the library's instructions are not counted as its own
 traders = executable('traders', 'traders.c', dependencies: service_dep)
 tally_depends = [leatd, leat, libservice, libjni, tally, service_echo, faultcalls]
-foreach name : ['budgets', 'callers', 'containment', 'failover', 'faults', 'figures', 'history', 'loss', 'machine',
-                'sessions', 'snapshots']
+foreach name : ['budgets', 'callers', 'containment', 'debugger', 'failover', 'faults', 'figures', 'history', 'loss',
+                'machine', 'sessions', 'snapshots']
   foreach stage : name == 'loss' ? ['slow'] : ['short', 'slow']
     test('service ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),
       depends: tally_depends, env: apps_env + (name == 'loss' ? {} : {'LEAT_TEST_STAGE': stage}), protocol: 'tap',

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -22,7 +23,8 @@ static const char help[] =
     "\n"
     "Runs a service's program on the stored commands, and compares its output with the published\n"
     "one. It writes nothing to the service. It exits with 1 at the first output that differs, or\n"
-    "if the program stops early. The program's stdout goes to stderr.\n"
+    "if the program stops early. The program's stdout goes to stderr. Ctrl-C on a terminal\n"
+    "is left to the program, so that can be a debugger.\n"
     "\n"
     "  --from-snapshot OFFSET  start there [the oldest state whose commands are kept]\n"
     "  --backup DIR            read this backup; needs no cluster, but room in $TMPDIR [/var/tmp]\n"
@@ -217,6 +219,20 @@ static int report_show(bool is_json, const struct replay_file *file, int status)
 
 /* ---- running ---- */
 
+static struct sigaction usual_interrupt;
+static volatile sig_atomic_t has_typed_interrupt;
+
+/* A terminal sends Ctrl-C to the program too, which decides whether it ends. A debugger does not.
+ */
+static void on_interrupt(int number, siginfo_t *info, void *context)
+{
+    (void)context;
+    if (info->si_code == SI_KERNEL)
+        has_typed_interrupt = 1;
+    else
+        usual_interrupt.sa_handler(number);
+}
+
 static pid_t program_start(const struct cli_common *common, const char *report_path,
                            const char *socket)
 {
@@ -276,7 +292,12 @@ static int replay_run(const struct cli_common *common, const char *socket, uint6
         report->snapshot_offset = snapshot_offset;
         (void)snprintf(report->name, sizeof(report->name), "%s", common->operands[0]);
         (void)snprintf(report->socket, sizeof(report->socket), "%s", socket);
+        const struct sigaction action = {.sa_sigaction = on_interrupt,
+                                         .sa_flags = SA_SIGINFO | SA_RESTART};
+        (void)sigaction(SIGINT, &action, &usual_interrupt);
         exit_code = program_run(common, path, shared, filter);
+        (void)sigaction(SIGINT, &usual_interrupt, NULL);
+        cli_interrupted |= has_typed_interrupt && report->fault.kind == FAULT_NONE;
         munmap(shared, sizeof(*shared));
     }
     if (file >= 0) {

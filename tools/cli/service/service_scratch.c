@@ -65,14 +65,21 @@ static bool config_write(struct scratch *scratch, const char *path)
     return fclose(file) == 0;
 }
 
-/* Its output replaces the file `log`. */
+static bool leave_terminals_group(const void *context)
+{
+    (void)context;
+    return setpgid(0, 0) == 0;
+}
+
+/* Its output replaces the file `log`. It gets no Ctrl-C, which may be meant for a debugger. */
 static pid_t program_start(const char **words, const char *log)
 {
     const struct launch launch = {.words = words,
                                   .remedy = "install leat and leatd side by side",
                                   .output =
                                       open(log, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600),
-                                  .death_signal = SIGKILL};
+                                  .death_signal = SIGKILL,
+                                  .prepare = leave_terminals_group};
     if (launch.output < 0)
         return -1;
     pid_t child = launch_spawn(&launch);
