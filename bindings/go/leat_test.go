@@ -10,10 +10,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"log/slog"
 	"runtime"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -214,6 +216,69 @@ func TestNoQueryEndsTheServer(t *testing.T) {
 			t.Error(way, err)
 		}
 		must(harness.Query(0, []byte("fine")))
+	}
+}
+
+func captureLog(t *testing.T) *strings.Builder {
+	var logged strings.Builder
+	before := log.Writer()
+	log.SetOutput(&logged)
+	t.Cleanup(func() { log.SetOutput(before) })
+	failures.minuteEnd = time.Time{}
+	return &logged
+}
+
+func TestFailedQueriesAreLoggedAtALimitedRate(t *testing.T) {
+	harness := must(NewHarness(func() *quitter { return &quitter{} }))
+	defer harness.Close()
+	logged := captureLog(t)
+	for range 12 {
+		expect(t, failure(harness.Query(7, []byte("panic"))), ErrRejected)
+	}
+	if text := logged.String(); strings.Count(text, "uid 7 failed") != 10 || !strings.Contains(text, "(*quitter).Query") {
+		t.Error(text)
+	}
+}
+
+type divider struct{ keeper }
+
+func decodeDivisor(command []byte, version uint64) (byte, error) {
+	switch command[0] {
+	case 'i':
+		return 0, fmt.Errorf("unseen: %w", InvalidCommand(fmt.Sprint("not in version ", version)))
+	case 'e':
+		return 0, fmt.Errorf("at %p", new(int))
+	case 'm':
+		return 0, fmt.Errorf("mapping: %w", syscall.ENOMEM)
+	case 'c':
+		panic(context.Canceled)
+	}
+	return command[0], nil
+}
+
+func (*divider) Apply(in *Input, command []byte) error {
+	return Decode(in, command, decodeDivisor, func(in *Input, divisor byte) error {
+		in.Reply([]byte{6 / divisor})
+		return nil
+	})
+}
+
+func TestADecodersFailureRejectsOneCommandUnlessItDependsOnTheProcess(t *testing.T) {
+	logged := captureLog(t)
+	const malformed = "the command is malformed"
+	for command, reason := range map[string]string{"": malformed, "e": malformed, "i": "not in version 1",
+		"m": "", "c": "", "\x00": ""} {
+		harness := must(NewHarness(func() *divider { return &divider{} }))
+		err := failure(harness.Call(0, []byte(command)))
+		next, _ := harness.Call(0, []byte{2})
+		goesOn := reason != ""
+		if errors.Is(err, ErrRejected) != goesOn || (string(next) == "\x03") != goesOn || !strings.Contains(err.Error(), reason) {
+			t.Errorf("%q: %v, and then %q", command, err, next)
+		}
+		harness.Close()
+	}
+	if !strings.Contains(logged.String(), "leat.decodeDivisor") {
+		t.Error(logged.String())
 	}
 }
 

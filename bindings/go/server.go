@@ -98,7 +98,7 @@ func (s *Server[S]) Read(ctx context.Context, look func(S)) error {
 	}
 	ticket, err := s.ask(C.LEAT_ASK_READ, left, func(err error) {
 		if err == nil {
-			if cause := apart(func() { look(s.machine.instances[0]) }); cause != nil {
+			if _, cause := apart(func() { look(s.machine.instances[0]) }); cause != nil {
 				err = &Error{Code: ErrRejected, text: "the read has failed: " + cause.Error()}
 			}
 		}

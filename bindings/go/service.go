@@ -27,7 +27,7 @@ import (
 )
 
 // A Service is a deterministic state machine. Its methods run on one goroutine. An error or a panic
-// stops the process and names the offset: for a bad command, use [Input.Reject]. Embed
+// stops the process and names the offset: for a bad command, use [Input.Reject] or [Decode]. Embed
 // [BaseService] for the methods that you do not need.
 type Service interface {
 	// Apply handles a call, or a plain record of NAME.in. The service may keep the command.
@@ -259,21 +259,25 @@ func (m *machine[S]) fail(err error) {
 var errGoexit = errors.New("the function has called runtime.Goexit")
 
 // apart runs work on another goroutine, because nothing can stop runtime.Goexit from ending one.
-// It waits, and returns an error unless work has returned.
-func apart(work func()) error {
-	done := make(chan error, 1)
+// It waits, and returns an error and that goroutine's stack unless work has returned.
+func apart(work func()) (stack []byte, err error) {
+	done := make(chan struct{})
 	go func() {
-		err := errGoexit
+		defer close(done)
 		defer func() {
 			if cause := recover(); cause != nil {
 				err = fmt.Errorf("%v", cause)
 			}
-			done <- err
+			if err != nil {
+				stack = debug.Stack()
+			}
 		}()
+		err = errGoexit
 		work()
 		err = nil
 	}()
-	return <-done
+	<-done
+	return stack, err
 }
 
 func (m *machine[S]) newInput(raw *C.struct_leat_input, index C.uint32_t) *Input {
@@ -344,18 +348,22 @@ func (m *machine[S]) give(raw *C.struct_leat_input, current **Input) error {
 
 // answer uses one goroutine for the whole run of queries, and another after each that has ended it.
 func (m *machine[S]) answer(handler QueryHandler, in *Input) {
+	fail := func(err error, stack []byte) {
+		in.Reject(err.Error())
+		logFailure(fmt.Sprintf("a query of uid %d failed", in.User), err, stack)
+	}
 	for index := C.uint32_t(0); index < m.run.raw.count; index++ {
-		err := apart(func() {
+		stack, err := apart(func() {
 			for ; index < m.run.raw.count; index++ {
 				if answer, err := handler.Query(m.run.begin(index, m.input.data), in.User); err != nil {
-					in.Reject(err.Error())
+					fail(err, nil)
 				} else {
 					in.Reply(answer)
 				}
 			}
 		})
 		if err != nil {
-			in.Reject(err.Error())
+			fail(err, stack)
 		}
 	}
 }

@@ -137,6 +137,16 @@ LEAT_ACT_FAIL
 	falls back to an older state. After an input from the log, that input's output is dropped and
 	the server stops with LEAT_EREJECTED.
 
+## Decoding commands
+
+Any caller can send any bytes. So decode and validate a command in a function that has no access to
+the state, as the example does. Answer its failure with LEAT_ACT_REJECT, which affects only that
+command. The reason is output, so every process must give the same text. The libraries of the other
+languages give "the command is malformed" if the program names no reason.
+
+Answer a failure that another process might not have, such as a lack of memory, with LEAT_ACT_FAIL.
+A rejection would make this process differ from the others.
+
 ## Other threads
 
 Any thread may call *leat_server_ask*, until the server is closed. LEAT_ASK_STOP makes
@@ -227,24 +237,41 @@ LEAT_EVERSION
 
 # EXAMPLE
 
-This service counts its commands, and replies with the count:
+This service adds up amounts of four bytes, and replies with the total:
 
 ```
+/* Returns the reason for a rejection, or NULL. */
+static const char *decode(const struct leat_input *input, uint32_t *ret_amount)
+{
+	const uint8_t *bytes = input->data;
+	if (input->length != 4)
+		return "expected four bytes";
+	*ret_amount = (uint32_t)bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3];
+	return NULL;
+}
+
 struct leat_server_options options = {
-	.size = sizeof(options), .name = "count", .flags = LEAT_SERVER_NO_SNAPSHOTS};
+	.size = sizeof(options), .name = "sum", .flags = LEAT_SERVER_NO_SNAPSHOTS};
 struct leat_server *server;
 struct leat_input input;
-uint64_t count = 0;
+uint64_t total = 0;
+uint32_t amount;
 if (leat_server_open(&options, &server) != LEAT_OK)
 	return 1;
 while (leat_server_next(server, UINT64_MAX, &input) >= 0) {
-	if (input.kind == LEAT_INPUT_RESTORE) {
-		count = 0;
-	} else if (input.kind == LEAT_INPUT_COMMAND) {
-		count++;
+	if (input.kind == LEAT_INPUT_RESTORE)
+		total = 0;
+	if (input.kind != LEAT_INPUT_COMMAND)
+		continue;
+	const char *reason = decode(&input, &amount);
+	if (reason) {
 		leat_server_act(server, &(struct leat_action){
-			.kind = LEAT_ACT_REPLY, .data = &count, .length = sizeof(count)});
+			.kind = LEAT_ACT_REJECT, .data = reason, .length = strlen(reason)});
+		continue;
 	}
+	total += amount;
+	leat_server_act(server, &(struct leat_action){
+		.kind = LEAT_ACT_REPLY, .data = &total, .length = sizeof(total)});
 }
 leat_server_close(server);
 ```

@@ -16,18 +16,29 @@
 #include <map>
 #include <sstream>
 
-class Seats : public leat::Service, public leat::Queries
+struct Booking {
+    std::string seat, name;
+};
+
+/* A command is a seat and a name, such as "14C ann". Any exception here only rejects it. The
+ * lengths matter too, because emit() throws if an event is too large. */
+static Booking decode(leat::Bytes command, std::uint64_t /* version */)
+{
+    std::istringstream words{std::string(command)};
+    Booking booking;
+    words.imbue(std::locale::classic());
+    if (!(words >> booking.seat >> booking.name) ||
+        booking.seat.size() + booking.name.size() > 1000)
+        throw leat::InvalidCommand("expected a seat and a name, of at most 1000 bytes together");
+    return booking;
+}
+
+class Seats : public leat::DecodingService<decode>, public leat::Queries
 {
   public:
-    /* A command is a seat and a name, such as "14C ann". It is validated before the state changes.
-     * The lengths matter too, because emit() throws if an event is too large. */
-    void apply(leat::Bytes command, leat::Context &context) override
+    void execute(Booking booking, leat::Context &context) override
     {
-        std::istringstream words{std::string(command)};
-        std::string seat, name;
-        words.imbue(std::locale::classic());
-        if (!(words >> seat >> name) || seat.size() + name.size() > 1000)
-            return context.reject("expected a seat and a name, of at most 1000 bytes together");
+        const auto &[seat, name] = booking;
         if (!holders_.emplace(seat, name).second)
             return context.reject(seat + " is taken");
         context.emit(name, seat);

@@ -92,6 +92,56 @@ static leat::Harness<Counter> flawed(Flaw flaw)
     return leat::Harness<Counter>([flaw] { return std::make_unique<Counter>(flaw); });
 }
 
+static int decode_number(leat::Bytes command, std::uint64_t version)
+{
+    if (command == "invalid")
+        throw leat::InvalidCommand("not in version " + std::to_string(version));
+    if (command == "system")
+        throw std::system_error(EMFILE, std::generic_category());
+    if (command == "memory")
+        throw std::bad_alloc();
+    if (command == "seven")
+        throw 7;
+    try {
+        return command == "wrapped" ? decode_number("memory", 1) : std::stoi(std::string(command));
+    } catch (...) {
+        std::throw_with_nested(std::runtime_error("no number"));
+    }
+}
+
+struct Letters : leat::DecodingService<decode_number> {
+    void execute(int number, leat::Context &context) override
+    {
+        context.reply(std::string("abc").substr(static_cast<std::size_t>(number)));
+    }
+    void snapshot(std::ostream &) const override
+    {
+    }
+    void restore(std::istream &) override
+    {
+    }
+};
+
+static void decoding()
+{
+    for (const std::string command : {"", "99999999999", "seven", "invalid"}) {
+        leat::Harness<Letters> test;
+        std::string reason;
+        try {
+            test.call(command);
+        } catch (const leat::Rejected &error) {
+            reason = error.what();
+        }
+        CHECK(reason == (command == "invalid" ? "not in version 1" : "the command is malformed"));
+        CHECK(test.call("1") == "bc");
+    }
+    for (const char *command : {"memory", "wrapped", "system", "4"}) {
+        leat::Harness<Letters> test;
+        THROWS(Error, LEAT_EREJECTED, test.call(command));
+        THROWS(Error, LEAT_EINVAL, test.call("1"));
+    }
+}
+
 static void harness()
 {
     leat::Harness<Counter> test;
@@ -115,6 +165,11 @@ static void harness()
     auto forgetful = flawed(Flaw::forgets), changing = flawed(Flaw::changes_in_query);
     THROWS(Error, LEAT_EDIFFERS, forgetful.call("a"); forgetful.call("b"));
     THROWS(Error, LEAT_EDIFFERS, changing.query(""));
+    decoding();
+
+    leat::Harness<Counter> asked;
+    for (int i = 0; i < 12; i++)
+        THROWS(Rejected, LEAT_EREJECTED, asked.query("throw"));
 }
 
 /* The log begins with "first", and then an empty record with the key "key". */

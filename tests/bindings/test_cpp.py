@@ -37,11 +37,13 @@ def environment(socket):
 
 
 def passes(socket, *words):
-    must_run(program("cpp_checks.cpp"), *words, env=environment(socket), timeout=120 * PATIENCE)
+    return must_run(program("cpp_checks.cpp"), *words, env=environment(socket), timeout=120 * PATIENCE)
 
 
 def the_harness_finds_flaws(_):
-    passes("/nonexistent", "harness")
+    lines = passes("/nonexistent", "harness").stderr.splitlines()
+    check(len(lines) == 10 and lines[0] == "leat: a query of uid 0 failed: as asked" and
+          lines[2] == "leat: the command at offset 0 is malformed: no number" and "no more" in lines[9], lines)
 
 
 def it_appends_reads_serves_and_calls(cluster):

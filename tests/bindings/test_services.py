@@ -5,6 +5,7 @@ import contextlib
 import os
 import re
 import shutil
+import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
@@ -12,7 +13,8 @@ from pathlib import Path
 import bookmarks
 import many_sessions
 import runs
-from binding import LANGUAGES, ROOT, RUNTIMES, built, check, dev, lack, run, running_cluster, same, tap
+from binding import LANGUAGES, ROOT, RUNTIMES, built, check, dev, lack, library_environment, run
+from binding import running_cluster, same, tap
 
 sys.path.insert(0, str(ROOT / "tests/apps/service"))
 from rig import EVENT, HOUR_MS, REPLY, WAIT_MS, Service, Tally, nodes, program, publisher_of  # noqa: E402
@@ -130,6 +132,14 @@ def a_unit_test_catches_a_query_that_changes_the_state(cluster, language):
     same((unit("test-call", 0, "add 1"), unit("test-events")), (["6"], ["total=5", "total=6"]), "what follows them")
     unit.refuses("EDIFFERS", "test-query", 0, "bump", saying="a query has changed the state")
     unit.finish()
+
+
+def failed_queries_are_logged_at_a_limited_rate(_, language):
+    lines = f"test {START_NS}\n" + "test-query 7 nonsense\n" * 12
+    logged = subprocess.run([program(language)], input=lines, env=library_environment(), text=True, capture_output=True,
+                            timeout=WAIT_MS / 1000, check=True).stderr
+    same([logged.count(text) for text in ("a query of uid 7 failed", "no more are logged")], [10, 1], logged)
+    check({"java": "at Tally.query", "python": "in query"}.get(language.rstrip("0123456789"), "verb") in logged, logged)
 
 
 def queries_see_the_calls_and_fail_alone(cluster, language):
@@ -353,6 +363,7 @@ def main():
         sys.exit(__doc__)
     language, part, *chosen = sys.argv[1:]
     short = SHORT + [*runs.SCENARIOS, bookmarks.events_are_resumed_at_bookmarks,
+                     failed_queries_are_logged_at_a_limited_rate,
                      many_sessions.one_handle_carries_many_sessions, its_own_tests_pass] * (language != "c")
     short += [many_sessions.a_failed_append_ends_a_session_like_any_other_cause] * (language not in ("c", "rust"))
     slow = short + SLOW[:-1] if language in RUNTIMES else SLOW  # their programs use the package already

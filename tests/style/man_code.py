@@ -23,8 +23,8 @@ def programs(name, page):
     includes = "".join(f"{line}\n" for line in re.findall(r"^\*(#include <.*>)\*", page, re.M))
     for section in re.findall(r"^# EXAMPLES?$(.*?)(?=^# |\Z)", page, re.M | re.S):
         for code in re.findall(r"^```\n(.*?)^```", section, re.M | re.S):
-            yield (f"{includes}#include <stdio.h>\n{CONTEXT.get(name, '')}\n{''.join(FUNCTION.findall(code))}\n"
-                   f"int main(void)\n{{\n{FUNCTION.sub('', code)}}}\n")
+            yield (f"{includes}#include <stdio.h>\n#include <string.h>\n{CONTEXT.get(name, '')}\n"
+                   f"{''.join(FUNCTION.findall(code))}\nint main(void)\n{{\n{FUNCTION.sub('', code)}}}\n")
 
 
 def errors(program):

@@ -14,8 +14,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import leat.Client;
 import leat.Context;
+import leat.DecodingService;
+import leat.InvalidCommandException;
 import leat.QueryHandler;
-import leat.Service;
 
 /**
  * A matching engine with price-time priority, as a replicated service. tools/exchange.sh runs it.
@@ -37,7 +38,7 @@ import leat.Service;
  *
  * <p>Arguments: SERVICE [VERSION]. With VERSION 1, it acts as the build before that change.
  */
-public final class Exchange implements Service, QueryHandler {
+public final class Exchange extends DecodingService<Exchange.Command> implements QueryHandler {
     private static final Pattern ORDER = Pattern.compile("(buy|sell) ([1-9]\\d{0,8}) ([1-9]\\d{0,8})(?: (\\d{1,9}))?");
     private static final Pattern CANCEL = Pattern.compile("cancel (\\d{1,18})");
     private static final Comparator<Order> BEST_FIRST = Comparator
@@ -49,6 +50,16 @@ public final class Exchange implements Service, QueryHandler {
     private final TreeSet<Order> asks = new TreeSet<>(BEST_FIRST);
     private long orders;
     private long traded;
+
+    /** What {@link #decode} makes of a caller's bytes. */
+    sealed interface Command { }
+
+    /** With a negative lifetime, the order does not expire. */
+    private record Place(boolean isBuy, long quantity, long price, long lifetimeMillis) implements Command { }
+
+    private record Cancel(long order, String digits) implements Command { }
+
+    private record ShowBook() implements Command { }
 
     /** Its id is also its place in time, and the number of its timer. */
     private static final class Order {
@@ -70,6 +81,7 @@ public final class Exchange implements Service, QueryHandler {
     }
 
     Exchange(long newestVersion) {
+        super(Exchange::decode);
         this.newestVersion = newestVersion;
     }
 
@@ -88,29 +100,40 @@ public final class Exchange implements Service, QueryHandler {
         return newestVersion;
     }
 
-    @Override
-    public void apply(ByteBuffer command, Context context) {
+    /** It cannot reach the book, so any exception here only rejects the command. */
+    private static Command decode(ByteBuffer command, long version) {
         String text = UTF_8.decode(command).toString().strip();
         Matcher words = ORDER.matcher(text);
         if (words.matches()) {
-            var order = new Order(++orders, context.session(), "buy".equals(words.group(1)),
-                Long.parseLong(words.group(2)), Long.parseLong(words.group(3)));
+            return new Place("buy".equals(words.group(1)), Long.parseLong(words.group(2)),
+                Long.parseLong(words.group(3)), words.group(4) == null ? -1 : Long.parseLong(words.group(4)));
+        } else if (words.usePattern(CANCEL).matches()) {
+            return new Cancel(Long.parseLong(words.group(1)), words.group(1));
+        } else if ("book".equals(text)) {
+            return new ShowBook();
+        }
+        throw new InvalidCommandException(
+            "expected 'buy|sell QUANTITY PRICE [MILLISECONDS]', 'cancel ORDER' or 'book'");
+    }
+
+    @Override
+    protected void execute(Command command, Context context) {
+        if (command instanceof Place wish) {
+            var order = new Order(++orders, context.session(), wish.isBuy, wish.quantity, wish.price);
             order.user = context.user();
             place(order, context);
-            if (order.quantity > 0 && words.group(4) != null) {
-                context.schedule(order.id, context.timeNanos() + Long.parseLong(words.group(4)) * 1_000_000);
+            if (order.quantity > 0 && wish.lifetimeMillis >= 0) {
+                context.schedule(order.id, context.timeNanos() + wish.lifetimeMillis * 1_000_000);
             }
-        } else if (words.usePattern(CANCEL).matches()) {
-            Order order = resting.get(Long.parseLong(words.group(1)));
+        } else if (command instanceof Cancel cancel) {
+            Order order = resting.get(cancel.order);
             if (order == null || order.session != context.session()) {
-                context.reject("this session has no resting order " + words.group(1));
+                context.reject("this session has no resting order " + cancel.digits);
             } else {
                 context.reply(withdraw(order, "cancelled", context));
             }
-        } else if ("book".equals(text)) {
-            context.reply(bytes(book()));
         } else {
-            context.reject("expected 'buy|sell QUANTITY PRICE [MILLISECONDS]', 'cancel ORDER' or 'book'");
+            context.reply(bytes(book()));
         }
     }
 

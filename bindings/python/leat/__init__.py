@@ -10,6 +10,7 @@ except ImportError as error:
 from ._blocking import Client, EventReader, Log, Member, Pending, Reader, Topic, Transaction, attach, connect
 from ._blocking import connect_sessions
 from ._caller import Caller
+from ._decoding import DecodingService, InvalidCommand
 from ._events import EventRecord, event_of
 from ._server import Role, Server
 from ._service import CloseReason, Command, Context, Event, QueryHandler, Service
@@ -25,4 +26,4 @@ __all__ = ["LIBRARY_VERSION", "AlreadyExists", "Batch", "Client", "Closed", "Con
            "Settings", "Stale", "Start", "Timeout", "Topic", "Transaction", "Trimmed", "Undelivered", "attach",
            "Caller", "Command", "Context", "Differs", "Event", "Rejected", "Role", "Server", "Service", "SessionEnded",
            "CloseReason", "EventReader", "EventRecord", "event_of", "NoProcess", "QueryHandler", "connect",
-           "CallerSession", "Sessions", "connect_sessions"]
+           "CallerSession", "Sessions", "connect_sessions", "DecodingService", "InvalidCommand"]

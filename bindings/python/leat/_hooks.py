@@ -48,16 +48,20 @@ def checked(name: str, listener: Callable[[T], object] | None) -> Callable[[T], 
     return lambda news: check_result(name, call(news))
 
 
+def is_from_handler(error: BaseException) -> bool:
+    """Whether the program's handler of a signal has raised it. Such a handler gets the interrupted frame."""
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    return any(value is interrupted or (type(value) is tuple and any(item is interrupted for item in value))
+               for interrupted, handler in zip(frames, frames[1:]) for value in handler.f_locals.values())
+
+
 def is_from_signal(error: BaseException) -> bool:
     """Whether a signal has interrupted a method, as by Ctrl-C or by sys.exit() in a handler of SIGTERM. That must end
     the process, although the same exception must not if the method raises it."""
     if isinstance(error, Exception) or not (last := error.__traceback__):
         return False
-    frames = [frame for frame, _ in traceback.walk_tb(last)]
-    for interrupted, handler in zip(frames, frames[1:]):  # a signal's handler gets the interrupted frame
-        for value in handler.f_locals.values():
-            if value is interrupted or (type(value) is tuple and any(item is interrupted for item in value)):
-                return True
+    if is_from_handler(error):
+        return True
     while last.tb_next:
         last = last.tb_next
     # Python's own handler of SIGINT has no frame, so its exception begins at no raise statement.

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import BinaryIO, ClassVar, Generic, Literal, NamedTuple, TypeAlias, TypeVar, cast
 
 from . import _native
+from ._failures import log_failure
 from ._hooks import check_function, check_result, is_from_signal
 from ._types import Bytes, unsigned
 from .errors import Error, error_of
@@ -136,7 +137,7 @@ class QueryHandler(ABC):
     @abstractmethod
     def query(self, request: bytes, user: int) -> Bytes:
         """Returns the answer for the uid `user`. It must not change the state. An exception fails only this query:
-        its caller gets Rejected, with the exception's text."""
+        its caller gets Rejected with the exception's text, and the logger "leat" gets its traceback."""
 
 
 S = TypeVar("S", bound=Service)
@@ -217,6 +218,7 @@ class Machine(Generic[S]):
                 _native.server_act(handle, _native.ACT_REPLY, service.query(begun[0], user), None, 0, 0)
             except BaseException as error:
                 _native.server_act(handle, _native.ACT_REJECT, _reason_of(error), None, 0, 0)
+                log_failure(f"a query of uid {user} failed", error)
             index += 1
 
     def notify(self, service: S, given: Input) -> None:

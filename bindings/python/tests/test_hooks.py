@@ -1,15 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """Async methods, and exceptions that must not end a server. Needs the service "echo" at $LEAT_SOCKET."""
 import asyncio
+import bdb
+import errno
 import functools
+import json
 import signal
 import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
+from unittest import mock
 
 import leat
 import leat.aio
+from leat import _failures
 from leat.testing import Harness
 
 
@@ -138,6 +143,71 @@ class Hooks(unittest.TestCase):
             signal.signal(signal.SIGUSR1, handler)
             harness = Harness(having(query=lambda *_: signal.raise_signal(signal.SIGUSR1)))
             self.assertRaises(error, harness.query, b"")
+
+
+def decoding(decode: Any, **more: Any) -> Any:
+    members = {"decode": staticmethod(decode), "execute": lambda _, value, context: context.reply(b"%d" % value)}
+    return type("Decoding", (leat.DecodingService,), members | more)
+
+
+class Decoding(unittest.TestCase):
+    def setUp(self) -> None:
+        _failures._minute_end = float("-inf")
+
+    def test_a_failure_rejects_one_command_with_a_text_that_every_process_has(self) -> None:
+        def decode(command: leat.Command, version: int) -> int:
+            if command.value == b"late":
+                raise leat.InvalidCommand(f"not in version {version}")
+            return int(json.loads(command.value))
+        harness = Harness(decoding(decode, VERSION=2))
+        for value in b"", b"\xff", b"9" * 4301, b"[" * 500_000:
+            with self.assertLogs("leat") as logged, self.assertRaises(leat.Rejected) as caught:
+                harness.call(value)
+            self.assertEqual(caught.exception.explanation, "the command is malformed")
+            self.assertRegex(logged.output[0], r"(?s)offset \d.*in decode")
+        harness.upgrade(2)
+        with self.assertNoLogs("leat"), self.assertRaisesRegex(leat.Rejected, "not in version 2"):
+            harness.call(b"late")
+        self.assertEqual(harness.call(b"7"), b"7")
+
+    def test_a_failure_of_this_process_or_of_execute_is_no_rejection(self) -> None:
+        wrapped = leat.InvalidCommand()
+        wrapped.__cause__ = MemoryError()
+        for error in (MemoryError(), ImportError(), OSError(errno.EMFILE, ""), KeyboardInterrupt(), bdb.BdbQuit(),
+                      wrapped):
+            self.assertRaises(type(error), Harness(decoding(raising(error))).call, b"")
+        self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, raising(TimeoutError())))
+        self.assertRaises(TimeoutError, Harness(decoding(lambda *_: signal.raise_signal(signal.SIGUSR1))).call, b"")
+        failing = decoding(lambda *_: 1, execute=raising(leat.InvalidCommand()))
+        self.assertRaises(leat.InvalidCommand, Harness(failing).call, b"")
+
+    def test_the_verdict_does_not_depend_on_the_code_that_serves(self) -> None:
+        def nested(depth: int, then: Any) -> Any:
+            return nested(depth - 1, then) if depth else then()
+        half = sys.getrecursionlimit() // 2
+        harness = Harness(decoding(lambda command, _: nested(half, lambda: int(command.value))))
+        self.assertEqual(nested(half, lambda: harness.call(b"1")), b"1")
+        try:
+            raise ImportError()
+        except ImportError:
+            with self.assertLogs("leat"):
+                self.assertRaises(leat.Rejected, harness.call, b"x")
+
+    def test_only_the_base_class_registers_decode_and_it_must_be_callable(self) -> None:
+        self.assertEqual(Harness(having(decode=raising(ValueError()))).call(b""), b"")
+        self.assertRaisesRegex(TypeError, "must not be async", decoding, coroutine)
+        self.assertRaisesRegex(TypeError, "a command and a version", decoding, lambda command: 1)
+        self.assertRaisesRegex(TypeError, "staticmethod", type, "Bound", (leat.DecodingService,),
+                               {"decode": lambda self, command: 1})
+
+    def test_failed_queries_are_logged_at_a_limited_rate(self) -> None:
+        harness = Harness(having(query=raising(KeyError("lost"))))
+        for now in 0, 60:
+            with mock.patch("time.monotonic", return_value=now), self.assertLogs("leat") as logged:
+                for _ in range(12):
+                    self.assertRaises(leat.Rejected, harness.query, b"", user=7)
+            self.assertEqual(len(logged.output), 10)
+            self.assertRegex(logged.output[-1], "(?s)uid 7 failed .no more.*in method.*lost")
 
 
 if __name__ == "__main__":

@@ -2,7 +2,8 @@
 //! Panics that must not end a server. The tests `served_*` need the service "echo" at `$LEAT_SOCKET`.
 use leat::Code;
 use leat::service::{
-    CallerOptions, Command, Context, Harness, Outcome, QueryHandler, Received, Service, SessionOptions,
+    CallerOptions, Command, Context, Decoded, Harness, InvalidCommand, Outcome, QueryHandler, Received, Service,
+    SessionOptions,
 };
 use std::fmt;
 use std::io::{BufRead, Write};
@@ -62,6 +63,47 @@ fn a_query_fails_alone_and_a_command_names_its_offset() -> leat::Result<()> {
         harness.query(0, "fine")?;
         let report = catch_unwind(AssertUnwindSafe(|| harness.call(None, way))).unwrap_err();
         assert!(report.downcast_ref::<String>().is_some_and(|text| text.contains("offset 0")));
+    }
+    Ok(())
+}
+
+struct Divider;
+
+fn decode_divisor(command: Command, version: u64) -> Decoded<u8> {
+    fail(command.value)?;
+    match command.value[0] {
+        b'i' => Err(InvalidCommand::new(format!("not in version {version}")).into()),
+        b'm' => Err(Vec::<u8>::new().try_reserve(usize::MAX).unwrap_err().into()),
+        b's' => Err(std::io::Error::other(std::io::Error::from_raw_os_error(24)).into()),
+        _ => Ok(std::str::from_utf8(command.value)?.parse()?),
+    }
+}
+
+impl Service for Divider {
+    fn apply(&mut self, command: Command, context: &mut Context) -> Outcome {
+        let Some(divisor) = context.decode(command, decode_divisor)? else { return Ok(()) };
+        context.reply([6 / divisor])
+    }
+    fn snapshot(&self, _: &mut dyn Write) -> Outcome {
+        Ok(())
+    }
+    fn restore(&mut self, _: &mut dyn BufRead) -> Outcome {
+        Ok(())
+    }
+}
+
+#[test]
+fn a_decoders_failure_rejects_one_command_unless_it_depends_on_the_process() -> leat::Result<()> {
+    let mut harness = Harness::new(|| Divider)?;
+    for command in ["", "999", "display", "drop", "i"] {
+        let error = harness.call(None, command).unwrap_err();
+        let reason = if command == "i" { "not in version 1" } else { "the command is malformed" };
+        assert!(error.is(Code::REJECTED) && error.to_string().contains(reason), "{command}: {error}");
+        assert_eq!(harness.call(None, "2")?, [3]);
+    }
+    for command in ["m", "s", "0"] {
+        let mut harness = Harness::new(|| Divider)?;
+        assert!(catch_unwind(AssertUnwindSafe(|| harness.call(None, command))).is_err(), "{command}");
     }
     Ok(())
 }

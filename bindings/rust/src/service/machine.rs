@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //! The trait of a service, and the dispatch of libleat-service's inputs to it.
+use super::failures::log_failure;
 use super::run::Run;
 use super::sys::{self, c_text, failure, leat_action, leat_input, lent};
 use crate::Result;
@@ -12,7 +13,8 @@ use std::os::fd::BorrowedFd;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::ptr::null;
 
-/// An error, like a panic, stops the process and names the offset. For a bad command use [`Context::reject`].
+/// An error, like a panic, stops the process and names the offset. For a bad command use [`Context::reject`] or
+/// [`Context::decode`].
 pub type Outcome = std::result::Result<(), Box<dyn std::error::Error>>;
 
 /// A deterministic state machine.
@@ -294,7 +296,10 @@ impl<S: Service> Machine<S> {
             answer.clear();
             match caught(|| handler(service, request.unwrap_or_default(), context.input.user, answer)) {
                 Ok(()) => context.reply(&answer)?,
-                Err(reason) => context.reject(&reason)?,
+                Err(reason) => {
+                    log_failure(format_args!("a query of uid {} failed", context.input.user), &reason);
+                    context.reject(&reason)?
+                }
             }
             context.index += 1;
         }

@@ -5,7 +5,9 @@
 //!
 //! Servers and callers have their own connections, so they outlive the client that opened them.
 mod caller;
+mod decode;
 mod events;
+mod failures;
 mod harness;
 mod machine;
 mod run;
@@ -16,6 +18,7 @@ mod shared_sessions;
 mod sys;
 
 pub use caller::{Caller, CallerOptions, Gateways, Received};
+pub use decode::{Decoded, InvalidCommand};
 pub use events::{EventBatch, EventReader, EventRecord};
 pub use harness::{Event, Harness};
 pub use machine::{CloseReason, Command, Context, Outcome, QueryHandler, Service};

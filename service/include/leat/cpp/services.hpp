@@ -5,7 +5,13 @@
 #ifndef LEAT_CPP_SERVICES_HPP
 #define LEAT_CPP_SERVICES_HPP
 
+#include <cstdio>
+#include <exception>
 #include <functional>
+#include <ios>
+#include <mutex>
+#include <new>
+#include <system_error>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -152,6 +158,103 @@ class Queries
     virtual std::string query(Bytes request, const Context &context) const = 0;
 };
 
+/** A decoder throws it to reject a command with this text, which must be deterministic. */
+struct InvalidCommand : std::runtime_error {
+    using std::runtime_error::runtime_error;
+};
+
+namespace detail
+{
+
+/* The text of the exception that is being handled. */
+inline const char *current_failure() noexcept
+{
+    try {
+        throw;
+    } catch (const std::exception &error) {
+        return error.what() ? error.what() : "";
+    } catch (...) {
+        return "the handler has thrown something that is no std::exception";
+    }
+}
+
+/* Logs the exception that is being handled. Callers can cause any number of these (BD22). */
+inline void log_failure(const std::string &what)
+{
+    constexpr std::uint64_t per_minute = 10;
+    static std::mutex mutex;
+    static std::chrono::steady_clock::time_point minute_end;
+    static std::uint64_t count;
+    const std::lock_guard<std::mutex> lock(mutex);
+    if (const auto now = std::chrono::steady_clock::now(); now >= minute_end) {
+        minute_end = now + std::chrono::minutes(1);
+        count = 0;
+    }
+    if (++count > per_minute)
+        return;
+    std::string text(Bytes(current_failure()).substr(0, 500));
+    std::replace_if(
+        text.begin(), text.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
+    (void)std::fprintf(stderr, "leat: %s%s: %s\n", what.c_str(),
+                       count == per_minute ? " (no more are logged in this minute)" : "",
+                       text.c_str());
+}
+
+/* Whether another process might have decoded the command. A parser may have wrapped such an
+ * exception (BD21). */
+inline bool depends_on_process(const std::exception_ptr &error)
+{
+    try {
+        if (error)
+            std::rethrow_exception(error);
+    } catch (const std::bad_alloc &) {
+        return true;
+    } catch (const std::system_error &system) {
+        return system.code().category() != std::iostream_category();
+    } catch (const std::nested_exception &wrapper) {
+        return depends_on_process(wrapper.nested_ptr());
+    } catch (...) {
+        return false;
+    }
+    return false;
+}
+
+} // namespace detail
+
+/** A service that applies a command in two steps, so that no mistake in the first can stop its
+ * processes. The function `decode(Bytes command, std::uint64_t version)` parses and validates it,
+ * for the version in force. An exception there rejects this command alone. Its caller gets the text
+ * of an InvalidCommand, and a fixed text for any other. std::bad_alloc and std::system_error depend
+ * on the process, and stop it instead. */
+template <auto decode> class DecodingService : public Service
+{
+  public:
+    /** What `decode` returns. */
+    using Decoded = std::invoke_result_t<decltype(decode), Bytes, std::uint64_t>;
+
+    /** Handles a decoded command. An exception stops the process. */
+    virtual void execute(Decoded command, Context &context) = 0;
+    /** Calls `decode`, and then execute() or Context::reject(). */
+    void apply(Bytes command, Context &context) final
+    {
+        std::optional<Decoded> decoded;
+        try {
+            decoded.emplace(decode(command, context.version()));
+        } catch (const InvalidCommand &error) {
+            if (detail::depends_on_process(std::current_exception()))
+                throw;
+            return context.reject(error.what());
+        } catch (...) {
+            if (detail::depends_on_process(std::current_exception()))
+                throw;
+            detail::log_failure("the command at offset " + std::to_string(context.offset()) +
+                                " is malformed");
+            return context.reject("the command is malformed");
+        }
+        execute(std::move(*decoded), context);
+    }
+};
+
 namespace detail
 {
 
@@ -191,10 +294,10 @@ template <class Class> class Machine
         try {
             if (rc == 1)
                 give(input, instances_.at(input.instance));
-        } catch (const std::exception &error) {
-            fail(error.what() ? error.what() : "");
         } catch (...) {
-            fail("the handler has thrown something that is no std::exception");
+            fail(current_failure());
+            if (input.kind == LEAT_INPUT_QUERY)
+                log_failure("a query of uid " + std::to_string(input.user) + " failed");
         }
         return rc;
     }

@@ -176,6 +176,7 @@ final class Machine<S extends Service> {
                 context.reply(handler.query(run.begin(index, data, commands), user));
             } catch (Throwable error) {
                 context.reject(describe(error));
+                Failures.log("a query of uid " + user + " failed", error);
             }
         }
     }

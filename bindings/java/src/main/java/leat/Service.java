@@ -7,7 +7,7 @@ import java.nio.ByteBuffer;
 
 /**
  * The deterministic class of a replicated service. Its methods run on one thread. An exception stops the process and
- * names the offset: for a bad command, use {@link Context#reject}.
+ * names the offset: for a bad command, use {@link Context#reject} or extend {@link DecodingService}.
  */
 public interface Service {
     /**

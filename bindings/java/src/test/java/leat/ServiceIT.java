@@ -82,6 +82,23 @@ public final class ServiceIT {
         public void restore(DataInputStream in) { }
     }
 
+    private static final class Decoding extends DecodingService<Integer> {
+        Decoding(Decoder<Integer> decoder) {
+            super(decoder);
+        }
+
+        @Override
+        protected void execute(Integer divisor, Context context) {
+            context.reply(new byte[] {(byte) (6 / divisor)});
+        }
+
+        @Override
+        public void snapshot(DataOutputStream out) { }
+
+        @Override
+        public void restore(DataInputStream in) { }
+    }
+
     @BeforeClass
     public static void serve() {
         client = Client.attach();
@@ -116,6 +133,34 @@ public final class ServiceIT {
                 assertArrayEquals(SAMPLE, harness.query(0, SAMPLE));
                 assertTrue(assertThrows(AssertionError.class, () -> harness.call(SAMPLE)).getMessage()
                     .contains("offset 0"));
+            }
+        }
+    }
+
+    private static String rejection(Harness<?> harness, byte... command) {
+        LeatException error = assertThrows(LeatException.class, () -> harness.call(command));
+        assertTrue(error.is(Reason.REJECTED));
+        return error.getMessage();
+    }
+
+    @Test
+    public void aDecodersExceptionRejectsOneCommandUnlessItDependsOnTheProcess() {
+        try (var harness = new Harness<>(() -> new Decoding((command, version) -> {
+            if (command.get(0) < 0) {
+                throw new InvalidCommandException("negative in version " + version);
+            }
+            return (int) command.get();
+        }))) {
+            assertTrue(rejection(harness).contains("the command is malformed"));
+            assertTrue(rejection(harness, (byte) -1).contains("negative in version 1"));
+            assertArrayEquals(new byte[] {3}, harness.call(new byte[] {2}));
+            assertThrows(AssertionError.class, () -> harness.call(new byte[] {0}));
+        }
+        for (Throwable thrown : new Throwable[] {new OutOfMemoryError(), new StackOverflowError(),
+            new InterruptedException(), new IOException(new OutOfMemoryError())}) {
+            var service = new Thrower(thrown);
+            try (var harness = new Harness<>(() -> new Decoding((bytes, version) -> service.fail().getInt()))) {
+                assertEquals(thrown, assertThrows(AssertionError.class, () -> harness.call(SAMPLE)).getCause());
             }
         }
     }
