@@ -19,6 +19,8 @@ nav:
       - concepts/choosing.md
   - Develop:
       - develop/services.md
+      - develop/debugging.md
+      - develop/recipes.md
       - develop/topics.md
       - develop/bindings.md
       - develop/python.md

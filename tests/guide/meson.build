@@ -14,3 +14,9 @@ test('runbooks', python, args: [files('test_guide.py'), 'operate/operations', 'o
 test('topics page', python, args: [files('test_guide.py'), 'develop/topics'], depends: [leatd, leat, leat_keeper],
   env: environment({'LEAT_SOURCE': meson.project_source_root(), 'LEAT_BUILD': meson.project_build_root()}),
   protocol: 'tap', timeout: 120, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
+foreach page : ['debugging', 'recipes']
+  test('guide to ' + page, python, args: [files('test_guide.py'), 'develop/' + page],
+    depends: [libleat.get_shared_lib(), libservice, leatd, leat, leat_keeper],
+    env: environment({'LEAT_SOURCE': meson.project_source_root(), 'LEAT_BUILD': meson.project_build_root()}),
+    protocol: 'tap', timeout: 180, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
+endforeach
