@@ -23,7 +23,7 @@ from functools import partial
 from pathlib import Path
 
 from changes import GitError, git, last_release
-from lint_cache import WITHOUT_ANALYZER, TidyCache, cached_findings
+from lint_cache import WITHOUT_ANALYZER, TidyCache, cached_findings, mypy_findings
 from lint_rules import CHECKED_ELSEWHERE, LINTERS, NOT_SOURCE, claims, matches, typed_name
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -166,8 +166,7 @@ def lint(named: list[Path], build: Path, jobs: int, quick: bool) -> int:
             for each in clang_tidy_commands(paths, build, unchanged_since_release(paths) if quick else set()):
                 yield partial(tidy.findings, Path(each[1]), each, findings_of) if tidy else partial(findings_of, each)
         elif name == "mypy":
-            cache = build / "mypy-cache" if build.is_dir() else os.devnull
-            yield partial(findings_of, [*command, f"--cache-dir={cache}", *map(str, paths)])
+            yield partial(mypy_findings, command, paths, findings_of)
         else:
             inputs = [file for file in everything if matches(everything[file], LINTERS[name].inputs)]
             yield partial(cached_findings, command, paths, inputs, findings_of)

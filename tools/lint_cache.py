@@ -6,6 +6,7 @@ clang-tidy holds the hash of every header that the source included. Paths are st
 and build folders, so clones share entries. The folder may be deleted at any time.
 """
 import contextlib
+import fcntl
 import functools
 import hashlib
 import json
@@ -55,6 +56,19 @@ def cached_findings(command: list[str], files: list[Path], inputs: list[Path], r
             cache_folder().mkdir(parents=True, exist_ok=True)
             for path in unknown:
                 entries[path].touch()
+    return text
+
+
+def mypy_findings(command: list[str], files: list[Path], run: Callable[[list[str]], str]) -> str:
+    """mypy validates its own cache. Clones share it, one at a time."""
+    folder = cache_folder().with_name("mypy")
+    with contextlib.ExitStack() as stack:
+        try:
+            folder.mkdir(parents=True, exist_ok=True)
+            fcntl.flock(stack.enter_context((folder / "lock").open("wb")), fcntl.LOCK_EX)
+        except OSError:  # a read-only cache only costs time
+            folder = Path(os.devnull)
+        text = run([*command, f"--cache-dir={folder}", *map(str, files)])
     return text
 
 

@@ -19,6 +19,7 @@ from pathlib import Path
 import test_changed
 from changes import changed_files
 from failed_seeds import FailedSeeds
+from lint_cache import cache_folder
 from test_hiding import hidden_from, hide
 from test_jobs import CORES, ROOT, SHORT_STAGES, Job, Kind, jobs_of, matches, read, tests_of
 from test_results import Result, Results, content_of
@@ -59,6 +60,8 @@ class Process:
         ramdisk = job.kind == Kind.BESIDE and not job.name.startswith(ON_DISK) and os.environ.get("LEAT_TEST_RAMDISK")
         environment = ({"LEAT_TEST_DIR": ramdisk} if ramdisk else {}) | os.environ | job.environment
         environment.pop("PYTHONOPTIMIZE", None)  # it would remove the tests' assertions
+        if job.stage in SHORT_STAGES and environment.pop("PYTHONDONTWRITEBYTECODE", ""):
+            environment["PYTHONPYCACHEPREFIX"] = str(cache_folder().with_name("bytecode"))  # not in the source
         if job.seed is not None:
             environment["LEAT_FRESH_SEED"] = str(job.seed)
         with self.paths["stdout"].open("wb") as out, self.paths["stderr"].open("wb") as errors:
