@@ -90,9 +90,17 @@ say() { echo "[$SECONDS s] $1"; }
 
 # configure BUILD [MESON_OPTION...]
 configure() {
-  local folder=$build_root/$1
+  local folder=$build_root/$1 settings
+  settings="$* $(cat tools/test.sh tools/build_steps.sh | cksum)"
   shift
-  configure_build . "$folder" "$folder.setup.log" -Dtests=true -Dwerror=true "$@" && return
+  # meson writes the whole build again even if no option changes. Its coredata.dat holds the options.
+  if [[ -f $folder/build.ninja && $folder.options -nt $folder/meson-private/coredata.dat &&
+    $(<"$folder.options") = "$settings" ]]; then
+    ninja -C "$folder" build.ninja >"$folder.setup.log" 2>&1 && return
+  elif configure_build . "$folder" "$folder.setup.log" -Dtests=true -Dwerror=true "$@"; then
+    echo "$settings" >"$folder.options"
+    return
+  fi
   tail -20 "$folder.setup.log" >&2
   echo "test.sh: configuring failed, see $folder.setup.log" >&2
   exit 1

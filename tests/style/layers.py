@@ -5,6 +5,7 @@
 A file calls another when its object uses a symbol that the other's object defines. That includes
 calls through static inline functions. A cycle is a strongly connected component of this graph.
 """
+import functools
 import json
 import subprocess
 import sys
@@ -21,13 +22,20 @@ CYCLE_FILES_MAX = {"node": 4, "storage": 4, "client": 4, "tools/cli": 4, "tools/
 Graph = dict[str, set[str]]
 
 
+@functools.cache
+def compilations(build: Path) -> list[tuple[Path, Path]]:
+    """Each source, and its object within the build."""
+    return [(Path(row["directory"], row["file"]).resolve(), Path(row["output"]))
+            for row in json.loads((build / "compile_commands.json").read_text(encoding="utf-8"))]
+
+
 def objects_of(build: Path, module: str) -> dict[str, Path]:
     """The object of each source. Variants that only tests use are not always built."""
     candidates: dict[str, list[Path]] = {}
-    for row in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
-        source = Path(row["directory"], row["file"]).resolve()
-        if source.is_relative_to(ROOT / module) and Path(row["output"]).parts[0] == Path(module).parts[0]:
-            candidates.setdefault(str(source.relative_to(ROOT)), []).append(build / row["output"])
+    top = Path(module).parts[0]
+    for source, output in compilations(build):
+        if output.parts[0] == top and source.is_relative_to(ROOT / module):
+            candidates.setdefault(str(source.relative_to(ROOT)), []).append(build / output)
     unbuilt = [source for source, paths in candidates.items() if not any(map(Path.exists, paths))]
     if unbuilt or not candidates:
         sys.exit(f"layers: {build} has no object for {', '.join(unbuilt) or module}; build it first")
