@@ -19,6 +19,23 @@ def fresh_seed():
     return seed
 
 
+def named(test):
+    return test if isinstance(test, tuple) else (test.__name__.replace("_", " "), test)
+
+
+def of_stage(tests):
+    """By LEAT_TEST_STAGE: the tests that system/slow.txt lists ("slow"), the others ("short"), or all (not set)."""
+    stage = os.environ.get("LEAT_TEST_STAGE")
+    if stage is None:
+        return tests
+    prefix = os.path.basename(sys.argv[0]) + ": "
+    with open(os.path.join(os.path.dirname(__file__), "system", "slow.txt"), encoding="utf-8") as file:
+        slow = {line.removeprefix(prefix).strip() for line in file if line.startswith(prefix)}
+    if unknown := slow - {named(test)[0] for test in tests}:
+        sys.exit(f"tests/system/slow.txt names tests that do not exist: {prefix}{sorted(unknown)}")
+    return [test for test in tests if (named(test)[0] in slow) == (stage == "slow")]
+
+
 def run_tests(tests, given=tempfile.TemporaryDirectory, lacking=None):
     """tests: functions, named by their names, or tuples of a name, a function and any arguments of given(). Each is called
     with what a given() of its own is entered for: an empty folder, if nothing else is said. One that raises anything has
@@ -27,7 +44,7 @@ def run_tests(tests, given=tempfile.TemporaryDirectory, lacking=None):
     print(f"1..{len(tests)}", flush=True)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # out of time: what was entered is left all the same
     for number, test in enumerate(tests, 1):
-        name, function, *arguments = test if isinstance(test, tuple) else (test.__name__.replace("_", " "), test)
+        name, function, *arguments = named(test)
         began, used = time.monotonic(), sum(os.times()[:4])
         try:
             if lacking:

@@ -40,8 +40,14 @@ if get_option('optimization') == '2' and get_option('b_sanitize') == 'none' and 
     protocol: 'tap', timeout: 400, priority: 7, suite: 'unsanitized')
   test('bench client budget', python, args: files('test_client.py'), depends: [micro_client, leatd, leat],
     env: system_env, protocol: 'tap', timeout: 300, suite: ['system', 'unsanitized'])
-  test('bench latency', python, args: [files('test_latency.py'), latency, meson.get_compiler('c').version()], depends: leat,
-    env: {'MALLOC_PERTURB_': '0'}, protocol: 'tap', timeout: 300, suite: ['system', 'unsanitized'])
+  # Only the budgets need link-time optimization, which takes half a minute.
+  plain_latency = executable('plain_latency', objects: latency.extract_all_objects(recursive: false),
+    link_with: [latency_wire, latency_journal, libleat.get_shared_lib(), libservice], dependencies: [node_dep, launch_dep])
+  test('bench latency', python, args: [files('test_latency.py'), plain_latency, meson.get_compiler('c').version()],
+    depends: leat, env: {'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': 'short'}, protocol: 'tap', timeout: 300,
+    suite: ['system', 'unsanitized'])
+  test('bench latency, slow', python, args: [files('test_latency.py'), latency, meson.get_compiler('c').version()],
+    depends: leat, env: {'MALLOC_PERTURB_': '0'}, protocol: 'tap', timeout: 300, suite: ['system', 'unsanitized', 'slow'])
   test('bench latency, many logs', python,
     args: [files('test_latency.py'), latency, meson.get_compiler('c').version(), 'many-logs'],
     env: {'MALLOC_PERTURB_': '0'}, protocol: 'tap', timeout: 1200, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])

@@ -8,7 +8,7 @@ property = executable('property', 'property.c', replication_harness,
 test('replication_property', property, protocol: 'tap', timeout: 180, priority: 1,
   args: ['--seeds', get_option('b_sanitize') == 'none' ? '4000' : '2000'], suite: ['replication', 'slow'])
 test('replication_property, first seeds', property, protocol: 'tap', timeout: 180, priority: 1,
-  args: ['--seeds', '1000'], suite: ['replication', 'unsanitized'])
+  args: ['--seeds', '300'], suite: ['replication', 'unsanitized'])
 
 trace = executable('trace', 'trace.c', 'script.c', replication_harness,
   dependencies: replication_dep, override_options: ['optimization=2'])

@@ -80,7 +80,7 @@ test('planted bugs match the source', python, args: files('test_bug_list.py'), p
 # The short run has fixed seeds. tools/test.sh --all adds fresh ones, through tools/gates.py.
 sim_args = ['--jobs', '2']
 # The short stage runs the first seeds of each range. The suite "long" has the runs that the stage "sim" repeats.
-foreach name, run : {'seeds': [16, 48, []], 'beyond the atlas': [2, 8, ['--profile', 'beyond']],
+foreach name, run : {'seeds': [8, 56, []], 'beyond the atlas': [2, 8, ['--profile', 'beyond']],
     'transactions': [3, 9, ['--profile', 'transactions']], 'encryption': [2, 8, ['--profile', 'encryption']],
     'tiering': [2, 2, ['--profile', 'tiering', '--scene', 'moves-install']],
     'backups': [2, 20, ['--profile', 'transactions', '--set', 'backups=2', '--set', 'backup_ms=100']],
@@ -103,6 +103,8 @@ foreach name, run : {'seeds': [16, 48, []], 'beyond the atlas': [2, 8, ['--profi
         'sleeping clients of spinning nodes'] ?
       ['sim', 'unsanitized', 'slow'] : 'long')
 endforeach
+test('sim seeds, slow', leat_sim, args: sim_args + ['--seeds', '8', '--seed', '9'], timeout: 600,
+  suite: ['sim', 'unsanitized', 'slow'])
 test('sim sparse arenas, fresh seeds', leat_sim,
   args: sim_args + ['--seeds', '40', '--profile', 'membership', '--set', 'idle_after_ms=30', '--set', 'logs=3',
     '--set', 'no_pages_ppm=100000'],
@@ -129,7 +131,7 @@ foreach set : ['upgrade_ms=1', 'sick_disk=1', 'sick_end=5', 'nodes=5', 'workers=
     'full_mirrors=1', 'mirror_idle_ms=2000', 'safety_ms=300']
   stuck_args += ['--set', set]
 endforeach
-test('sim, a deletion on a stuck disk', leat_sim, args: stuck_args, suite: ['sim', 'unsanitized'], timeout: 300)
+test('sim, a deletion on a stuck disk', leat_sim, args: stuck_args, suite: ['sim', 'unsanitized', 'slow'], timeout: 300)
 # Most seeds of these settings reach a rare end of a run, which the checks must accept.
 foreach name, sets : {'the feature level waits for a node': ['late_topics=1'],
     'a tail cache replaces a mirror during the audit': ['late_move=1', 'stream_ms=0', 'nodes=5', 'logs=1',
@@ -138,7 +140,7 @@ foreach name, sets : {'the feature level waits for a node': ['late_topics=1'],
   foreach set : sets + ['safety_ms=100', 'appends=24']
     args += ['--set', set]
   endforeach
-  test('sim, ' + name, leat_sim, args: args, suite: ['sim', 'unsanitized'], timeout: 300)
+  test('sim, ' + name, leat_sim, args: args, suite: ['sim', 'unsanitized', 'slow'], timeout: 300)
 endforeach
 foreach name, kind : {'stuck': '1', 'full': '2'}
   test('sim, a host with a ' + name + ' disk', leat_sim, suite: ['sim', 'unsanitized'], timeout: 300,
@@ -165,8 +167,13 @@ foreach name, args : {'changes': ['--profile', 'transactions'], 'forced recoveri
   test('sim client nodes, fresh seeds of ' + name, leat_sim, args: args + ['--seeds', '20'],
     suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
 endforeach
-test('sim links', python, args: files('test_links.py'), depends: leat_sim, env: system_env, protocol: 'tap', timeout: 300,
-  suite: ['sim', 'unsanitized'])
+foreach name : ['links', 'timers']
+  foreach stage : ['short', 'slow']
+    test('sim ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
+      depends: leat_sim, env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 300,
+      suite: ['sim', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+  endforeach
+endforeach
 test('sim sick nodes', python, args: files('test_sick.py'), depends: leat_sim, env: system_env, protocol: 'tap',
   timeout: 300, suite: ['sim', 'unsanitized'])
 test('sim sick nodes, every fault', python, args: [files('test_sick.py'), '--slow'], depends: leat_sim, env: system_env,
@@ -175,8 +182,6 @@ test('sim cures', python, args: files('test_cures.py'), depends: leat_sim, env: 
   timeout: 300, suite: ['sim', 'unsanitized'])
 test('sim cures, fresh seeds', python, args: [files('test_cures.py'), '--fresh', '200'], depends: leat_sim,
   env: system_env, protocol: 'tap', timeout: 1800, suite: 'long')
-test('sim timers', python, args: files('test_timers.py'), depends: leat_sim, env: system_env, protocol: 'tap',
-  timeout: 300, suite: ['sim', 'unsanitized'])
 test('sim rounds', python, args: files('test_rounds.py'), depends: leat_sim, env: system_env, protocol: 'tap',
   timeout: 300, suite: ['sim', 'unsanitized'])
 test('sim elections of 1,000 logs', python, args: [files('test_timers.py'), 'elections'], depends: leat_sim,
@@ -189,8 +194,10 @@ foreach name, args : {'fresh seeds': ['--twice'], 'forced recoveries': ['--scene
   test('sim tiering, ' + name, leat_sim, args: sim_args + ['--seeds', '10', '--profile', 'tiering'] + args,
     suite: 'long', timeout: 900)
 endforeach
-test('sim is deterministic', leat_sim, args: sim_args + ['--seed', '101', '--seeds', '5', '--twice'],
+test('sim is deterministic', leat_sim, args: sim_args + ['--seed', '101', '--seeds', '2', '--twice'],
   timeout: 300, suite: ['sim', 'unsanitized'])
+test('sim is deterministic, slow', leat_sim, args: sim_args + ['--seed', '103', '--seeds', '3', '--twice'],
+  timeout: 300, suite: ['sim', 'unsanitized', 'slow'])
 foreach profile : ['swarm', 'encryption', 'topics', 'tiering']
   test('sim is deterministic, fresh seeds of ' + profile, leat_sim, args: ['--seeds', '3', '--twice', '--profile', profile],
     timeout: 300, suite: ['sim', 'unsanitized', 'slow'])

@@ -132,4 +132,4 @@ CASES = [
 if __name__ == "__main__":
     TESTS = [(" ".join([test.__name__, *(f"{key}={value}" for key, value in settings.items())]),
               functools.partial(test, **settings)) for test, settings in CASES]
-    sys.exit(tap.run_tests([test for test in TESTS if all(word in test[0] for word in sys.argv[1:])]))
+    sys.exit(tap.run_tests([test for test in tap.of_stage(TESTS) if all(word in test[0] for word in sys.argv[1:])]))

@@ -122,10 +122,8 @@ def election(_):
 
 SHORT = [
     (leader, {"fault": "slow_sending"}),
-    (leader, {"fault": "lossy_port"}),
     (leader, {"fault": "slow_disk"}),
     (link, {"fault": "cut_link"}),
-    (link_fails_again, {"fault": "lossy_link"}),
     (everyone, {"fault": "slow_sending", "sick_mbit": 100}),
 ]
 CASES = [

@@ -131,5 +131,6 @@ CASES = [
 ]
 
 if __name__ == "__main__":
-    sys.exit(tap.run_tests([(name, test) for name, test in CASES if all(word in name for word in sys.argv[1:]) and
+    sys.exit(tap.run_tests([(name, test) for name, test in tap.of_stage(CASES)
+                            if all(word in name for word in sys.argv[1:]) and
                             name.startswith("elections") == ("elections" in sys.argv)]))

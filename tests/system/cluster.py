@@ -537,18 +537,6 @@ class Cluster:
             shutil.rmtree(place, ignore_errors=True)
 
 
-def of_stage(tests, stage):
-    """The tests that slow.txt lists (stage "slow"), the others ("short"), or all (None)."""
-    if stage is None:
-        return tests
-    prefix = os.path.basename(sys.argv[0]) + ": "
-    with open(os.path.join(os.path.dirname(__file__), "slow.txt"), encoding="utf-8") as file:
-        slow = {line.removeprefix(prefix).strip() for line in file if line.startswith(prefix)}
-    unknown = slow - {name for name, _, _ in tests}
-    check(not unknown, f"tests/system/slow.txt names tests that do not exist: {prefix}{sorted(unknown)}")
-    return [test for test in tests if (test[0] in slow) == (stage == "slow")]
-
-
 @contextlib.contextmanager
 def watched(arguments):
     """A cluster that must end sound. A failure is given the state of its nodes."""
@@ -583,7 +571,7 @@ def skip_unless_root(purpose=""):
 
 def run_tests(tests, lacking=None):
     """tests: (name, function(cluster), keyword arguments of Cluster). Prints TAP; exit code."""
-    tests = of_stage(tests, os.environ.get("LEAT_TEST_STAGE"))
+    tests = tap.of_stage(tests)
     chosen = [t for t in tests if not sys.argv[1:] or any(word in t[0] for word in sys.argv[1:])]
     chosen = [t for t in chosen if not IS_RACK or t[2].get("count") == 1]
     signal.signal(signal.SIGINT, signal.default_int_handler)  # else children of a background job ignore it

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach name, stages : {'grpc': ['short'], 'grpc_limits': ['short', 'slow'], 'grpc_clients': ['slow'],
-    'remote_caller': ['short'], 'grpc_forks': ['short'], 'grpc_sessions': ['short'], 'grpc_counts': ['short']}
+    'remote_caller': ['short', 'slow'], 'grpc_forks': ['short'], 'grpc_sessions': ['short', 'slow'],
+    'grpc_counts': ['slow']}
   foreach stage : stages
     test('apps ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
       depends: tally_depends + [leat_grpc], env: apps_env + (stages.length() > 1 ? {'LEAT_TEST_STAGE': stage} : {}),
@@ -8,11 +9,15 @@ foreach name, stages : {'grpc': ['short'], 'grpc_limits': ['short', 'slow'], 'gr
   endforeach
 endforeach
 if get_option('b_sanitize') != 'none'
+  sanitized_env = {'LEAT_GATEWAYS': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
   foreach name : ['grpc', 'grpc_limits', 'grpc_sessions', 'remote_caller']
     test('sanitized gateways, ' + name, python, args: files('test_' + name + '.py'), depends: [tally, leat_grpc],
-      env: {'LEAT_GATEWAYS': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': 'short'},
+      env: sanitized_env + (name == 'grpc_limits' ? {'LEAT_TEST_STAGE': 'short'} : {}),
       protocol: 'tap', timeout: 600, suite: ['nodes', 'unsanitized'])
   endforeach
+  test('sanitized gateways, grpc_limits, slow', python, depends: [tally, leat_grpc], env: sanitized_env,
+    args: [files('test_grpc_limits.py'), 'floods end', 'one login', 'idle sessions are small', 'reopened services'],
+    protocol: 'tap', timeout: 600, suite: ['nodes', 'unsanitized'])
 endif
 foreach part, words : {'': [], ', system calls': ['system calls'], ', real hashes': ['real hashes']}
   test('apps many_sessions' + part, python, args: [files('test_many_sessions.py'), words],

@@ -3,8 +3,10 @@ kafka_depends = [apps_depends, leat_kafka, owner]
 foreach name, suite : {'protocol': [], 'rules': [], 'format': [], 'forks': [],
     'faults': ['slow'], 'operations': ['slow'], 'corners': ['slow'], 'clients': ['slow'], 'suites': ['slow']}
   program = files('test_' + name + '.py')
-  test('apps kafka ' + name, python, args: program, depends: kafka_depends, env: apps_env, protocol: 'tap',
-    timeout: 1800, priority: 5, suite: ['apps', 'unsanitized'] + suite)
+  if name != 'rules' # its jobs are below
+    test('apps kafka ' + name, python, args: program, depends: kafka_depends, env: apps_env, protocol: 'tap',
+      timeout: 1800, priority: 5, suite: ['apps', 'unsanitized'] + suite)
+  endif
   if name not in ['rules', 'format', 'forks', 'faults', 'operations']
     test('apps kafka ' + name + ' on Kafka', python, args: [program, '--kafka'], env: apps_env, protocol: 'tap',
       timeout: 1800, suite: ['apps', 'unsanitized', 'slow'])
@@ -23,7 +25,7 @@ foreach name, suite : {'admin': [], 'kills': ['slow']}
 endforeach
 test('apps kafka admin on Kafka', python, args: [files('test_admin.py'), '--kafka'], env: apps_env, protocol: 'tap',
   timeout: 600, suite: ['apps', 'unsanitized', 'slow'])
-foreach name, suite : {'settings': [], 'logins': [], 'format2': [], 'compare': [],
+foreach name, suite : {'logins': [], 'format2': [], 'compare': [],
     'epochs': ['slow'], 'eviction': ['slow'], 'upgrade': ['slow'], 'migration': ['slow']}
   test('apps kafka ' + name, python, args: files('test_' + name + '.py'), depends: [kafka_depends, leat_keeper],
     env: apps_env, protocol: 'tap', timeout: 1800, priority: 5, suite: ['apps', 'unsanitized'] + suite)
@@ -36,7 +38,8 @@ foreach name, row : {'compressed': [[files('test_compressed.py'), 'cb5', 'cb3', 
 endforeach
 lag_survey = executable('lag_survey', 'lag_survey.c', include_directories: inc_leat, dependencies: [base_dep, lag_dep],
   link_with: libleat.get_static_lib())
-foreach name, programs : {'cut': kafka_depends, 'lag': [kafka_depends, lag_survey, leat_keeper, leat_grpc, leat_kv, leat_sql]}
+foreach name, programs : {'cut': kafka_depends, 'rules': kafka_depends, 'settings': kafka_depends,
+    'lag': [kafka_depends, lag_survey, leat_keeper, leat_grpc, leat_kv, leat_sql]}
   foreach stage : ['short', 'slow']
     test('apps kafka ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
       depends: programs, env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 1800, priority: 5,

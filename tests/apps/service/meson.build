@@ -19,8 +19,11 @@ foreach name : ['budgets', 'callers', 'containment', 'debugger', 'failover', 'fa
 endforeach
 
 foreach name : ['direct', 'events', 'queries', 'unit']
-  test('service ' + name, python, args: files('test_service_' + name + '.py'), depends: tally_depends, env: apps_env,
-    protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])
+  foreach stage : slow_tests.contains('test_service_' + name + '.py: ') ? ['short', 'slow'] : ['short']
+    test('service ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),
+      depends: tally_depends, env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 600, priority: 5,
+      suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+  endforeach
 endforeach
 
 timeouts = executable('timeouts', 'timeouts.c', dependencies: service_dep)
@@ -29,15 +32,18 @@ test('service timeouts', python, args: files('test_service_timeouts.py'), depend
 
 idle_remotes = executable('idle_remotes', 'idle_remotes.c', include_directories: inc_service_private,
   dependencies: service_dep)
-test('service remote', python, args: files('test_service_remote.py'),
-  depends: tally_depends + [idle_remotes, leat_kafka, leat_kv, leat_sql], env: apps_env, protocol: 'tap', timeout: 600,
-  priority: 5, suite: ['apps', 'unsanitized'])
+foreach stage : ['short', 'slow']
+  test('service remote' + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_remote.py'),
+    depends: tally_depends + [idle_remotes, leat_kafka, leat_kv, leat_sql], env: apps_env + {'LEAT_TEST_STAGE': stage},
+    protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+endforeach
 
 remote_calls = executable('remote_calls', 'remote_calls.c', include_directories: inc_service_private,
   dependencies: service_dep, c_args: '-fno-lto')
 test('service counts', python, args: [files('test_service_counts.py'), 'few'], depends: tally_depends + [remote_calls],
-  env: apps_env, protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])
-test('service counts, slow', python, args: [files('test_service_counts.py'), 'idle', 'takes little'],
+  env: apps_env + {'LEAT_TEST_STAGE': 'short'}, protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])
+test('service counts, slow', python,
+  args: [files('test_service_counts.py'), 'idle', 'takes little', 'a call takes few', '1000 sessions takes few'],
   depends: tally_depends + [remote_calls], env: apps_env, protocol: 'tap', timeout: 600,
   suite: ['apps', 'unsanitized', 'slow'])
 test('service sleeps', python, args: [files('test_service_counts.py'), 'sleeps'], depends: tally_depends, env: apps_env,

@@ -12,7 +12,7 @@ test('apps sql, slow', python, args: files('test_sql.py'), depends: [apps_depend
 test('apps sql_django', python, args: files('test_sql_django.py'), depends: [apps_depends, leat_sql],
   env: apps_env, protocol: 'tap', timeout: 1800, priority: 5, suite: ['apps', 'unsanitized', 'slow'])
 test('apps sql_compare', python, args: files('compare.py'), depends: [apps_depends, leat_sql],
-  env: apps_env, protocol: 'tap', timeout: 900, priority: 5, suite: ['apps', 'unsanitized'])
+  env: apps_env, protocol: 'tap', timeout: 900, priority: 5, suite: ['apps', 'unsanitized', 'slow'])
 if get_option('b_sanitize') != 'none'
   foreach name : ['sql', 'sql_formats', 'sql_waits', 'sql_plans', 'sql_schema']
     test('sanitized gateways, ' + name, python, args: files('test_' + name + '.py'), depends: leat_sql,
