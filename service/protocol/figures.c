@@ -67,15 +67,18 @@ static void figures_raise(struct figures *worst, const struct figures *other)
 struct figures service_figures(const struct control *control, const bool runs[CONTROL_MEMBERS])
 {
     struct figures answering = {0}, all = {0};
+    bool has_publisher = false;
     for (unsigned i = 0; i < CONTROL_MEMBERS; i++) {
         const struct member *member = &control->members[i];
+        has_publisher |= runs[i] && member->role == LEAT_SERVER_PUBLISHER;
         if (!runs[i] || !member_serves(member, 0) || !member_measures(member))
             continue;
         figures_raise(&all, &member->figures);
         if (member->role == LEAT_SERVER_PUBLISHER || (member->figures.flags & FIGURES_HAS_RINGS))
             figures_raise(&answering, &member->figures);
     }
-    all.p50_us = all.p99_us = all.max_us = 0;
+    if (has_publisher) /* the only process is a standby from a load until its next output */
+        all.p50_us = all.p99_us = all.max_us = 0;
     answering.commands = all.commands; /* of the process that has served longest */
     answering.rejections = all.rejections;
     return answering.flags ? answering : all;

@@ -40,7 +40,8 @@ void figures_between(struct figures *figures, const struct meter_reading *begin,
                      const struct meter_reading *end);
 
 /* The worst of each figure among the serving processes that answer callers. If none of those
- * measures, the other processes give all but the latencies. `runs` says which members run. */
+ * measures, the other processes give them, but no latencies beside a publisher. `runs` says which
+ * members run. */
 struct figures service_figures(const struct control *control, const bool runs[CONTROL_MEMBERS]);
 
 static inline bool member_measures(const struct member *member)

@@ -219,6 +219,46 @@ static int live_file_done(struct leat_server *server, uint32_t kind, const struc
     return LEAT_OK;
 }
 
+/* ---- measuring ---- */
+
+/* How far a load is beyond the commands that this process has counted, or else beyond those whose
+ * output was published when the load began. Later ones have waited for the load. */
+static int64_t beyond_old(const struct live *live)
+{
+    const struct progress *progress = &live->server.first.progress;
+    return (int64_t)(live->has_served ? progress->offset - live->agent.meter.counted_offset
+                                      : progress->output_offset - live->goal_output_offset);
+}
+
+/* Before a record. A load reads the clock only where the old commands end. */
+static void measure_record(struct live *live)
+{
+    const struct machine *machine = &live->server.first;
+    struct meter *meter = &live->agent.meter;
+    int64_t beyond = live->status.state == PROCESS_SERVING ? 1 : beyond_old(live);
+    if (beyond <= 0)
+        meter_skip(meter, machine);
+    if (meter->began_ns == 0 || beyond == 0) {
+        live->slice_output_offset = machine->progress.output_offset;
+        meter_begin(meter, machine->command.time_ns);
+    }
+}
+
+/* After the output is compared, which tells whether another process was first. It is not inlined,
+ * so that its instructions are counted with the meter's. */
+__attribute__((noinline)) static enum meter_slice meter_kind(const struct live *live,
+                                                             bool was_answering)
+{
+    const struct machine *machine = &live->server.first;
+    if (live->status.state != PROCESS_SERVING && beyond_old(live) <= 0)
+        return SLICE_OLD;
+    return was_answering || (outbox_first(machine) &&
+                             outbox_offset(machine) <=
+                                 greater(live->slice_output_offset, live->goal_output_offset))
+               ? SLICE_AWAITED
+               : SLICE_NEW;
+}
+
 /* ---- commands ---- */
 
 static int take_command(struct live *live)
@@ -250,8 +290,7 @@ static int take_command(struct live *live)
     if (is_verified) {
         live->draining.due_pos = machine->outbox.tail_pos + BATCH_BYTES;
         live->draining.has_copy = false;
-        if (live->agent.meter.began_ns == 0)
-            meter_begin(&live->agent.meter, machine->command.time_ns);
+        measure_record(live);
         machine_begin(machine);
         return DRIVER_BEGAN;
     }
@@ -294,8 +333,7 @@ static int pump(struct live *live)
     int count;
     live->due_ns = UINT64_MAX;
     live->now_ns = system_now_ns();
-    meter_pass(&live->agent.meter, &live->server.first, live->now_ns,
-               live->status.state == PROCESS_SERVING, live->reading == READING_BEHIND);
+    bool was_answering = live->publisher.state != PUBLISHER_OFF || live->rings.count > 0;
     output_send(live);
     rings_step(live);
     do {
@@ -315,7 +353,11 @@ static int pump(struct live *live)
         }
     } while (count > 0);
     live->has_worked = false;
-    return count == 0 && live_runs(live) ? output_watch(live) : count;
+    int rc = count == 0 && live_runs(live) ? output_watch(live) : count;
+    meter_pass(&live->agent.meter, &live->server.first, live->now_ns,
+               live->agent.meter.began_ns != 0 ? meter_kind(live, was_answering) : SLICE_OLD,
+               live->reading == READING_BEHIND);
+    return rc;
 }
 
 /* The reader that has the record's bytes may be closed before its own input comes. */

@@ -121,6 +121,7 @@ struct live {
     bool is_disk_full;                       /* the next snapshot goes into memory */
     bool has_worked;                         /* since the descriptor was armed */
     uint64_t slice_offset, slice_end_offset; /* the records until the next upkeep */
+    uint64_t slice_output_offset;            /* of the first output of the meter's slice */
     uint64_t slice_ns, now_ns, exchange_ns, due_ns, spin_ns, settled_ns;
     uint64_t worked_offset, worked_ns; /* the machine reached that offset at that local time */
     uint64_t goal_offset, goal_output_offset; /* for catching up */

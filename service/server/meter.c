@@ -54,14 +54,16 @@ static void note_latencies(struct meter *meter, uint64_t count, uint64_t last_ns
 }
 
 __attribute__((noinline)) static void slice_end(struct meter *meter, const struct machine *machine,
-                                                uint64_t now_ns, bool serves)
+                                                uint64_t now_ns, enum meter_slice slice)
 {
     uint64_t count = machine->commands - meter->seen_commands;
-    if (serves && count > 0) {
+    if (slice != SLICE_OLD && count > 0) {
+        meter->counted_offset = machine->progress.offset;
         ADD(meter->handler_ns, now_ns - meter->began_ns);
         ADD(meter->commands, count);
         ADD(meter->rejections, machine->rejections - meter->seen_rejections);
-        note_latencies(meter, count, machine->progress.time_ns, now_ns);
+        if (slice == SLICE_AWAITED)
+            note_latencies(meter, count, machine->progress.time_ns, now_ns);
     }
     meter->seen_commands = machine->commands;
     meter->seen_rejections = machine->rejections;
@@ -69,12 +71,12 @@ __attribute__((noinline)) static void slice_end(struct meter *meter, const struc
 }
 
 __attribute__((noinline)) void meter_pass(struct meter *meter, const struct machine *machine,
-                                          uint64_t now_ns, bool serves, bool is_behind)
+                                          uint64_t now_ns, enum meter_slice slice, bool is_behind)
 {
     STORE(meter->oldest_ns,
           is_behind ? machine->progress.time_ns : now_ns + LOAD(meter->log_clock_ns));
     if (meter->began_ns != 0)
-        slice_end(meter, machine, now_ns, serves);
+        slice_end(meter, machine, now_ns, slice);
     else
         note_work(meter, now_ns);
 }
@@ -117,14 +119,19 @@ static void reading_take(const struct meter *meter, struct meter_reading *readin
         reading->latencies[i] = LOAD(meter->latencies[i]);
 }
 
-/* The ring keeps a reading of each second. Its next place holds the present one. */
+/* The ring keeps a reading of each second. Its next place holds the present one. The first
+ * reading leaves out the time of the first load, but not the commands that have waited for it. */
 void meter_describe(struct meter *meter, struct member *member, bool has_rings)
 {
     const uint64_t places = FIGURES_SECONDS + 1;
     bool serves = member_serves(member, 0);
-    if (!serves) {
-        meter->reading_count = 0;
+    if (!serves)
         member->figures.lag_us = 0;
+    if (meter->reading_count == 0) {
+        struct meter_reading *start = &meter->readings[0];
+        reading_take(meter, start);
+        *start = (struct meter_reading){.time_ns = start->time_ns, .busy_ns = start->busy_ns};
+        meter->reading_count = serves;
     }
     uint64_t count = meter->reading_count, first = count - lesser(count, FIGURES_SECONDS);
     struct meter_reading *now = &meter->readings[count % places];
@@ -132,5 +139,5 @@ void meter_describe(struct meter *meter, struct member *member, bool has_rings)
     figures_between(&member->figures, &meter->readings[first % places], now);
     member->figures.flags = (serves ? FIGURES_MEASURED : 0) | (has_rings ? FIGURES_HAS_RINGS : 0);
     meter->reading_count +=
-        count == 0 || now->time_ns - meter->readings[(count - 1) % places].time_ns >= SECOND;
+        count > 0 && now->time_ns - meter->readings[(count - 1) % places].time_ns >= SECOND;
 }

@@ -13,9 +13,16 @@
 #include "machine/machine.h"
 #include "protocol/figures.h"
 
+/* How much of a slice counts. */
+enum meter_slice {
+    SLICE_OLD,     /* nothing: a load applies these commands again */
+    SLICE_NEW,     /* all but the latency, since another process has answered */
+    SLICE_AWAITED, /* everything */
+};
+
 struct meter {
     /* The program's thread writes these: */
-    _Atomic uint64_t commands, rejections, handler_ns; /* while it serves */
+    _Atomic uint64_t commands, rejections, handler_ns; /* of the slices that count */
     /* Twice the time for which it has worked. While it works, the clock is yet to be added, and the
      * lowest bit is set. */
     _Atomic uint64_t busy;
@@ -23,10 +30,11 @@ struct meter {
     _Atomic uint32_t latencies[LATENCY_BUCKETS];
     uint64_t began_ns, first_ns; /* the open slice's start, and its first log time; 0: none */
     uint64_t seen_commands, seen_rejections; /* of the machine */
+    uint64_t counted_offset;                 /* behind the last slice that has counted */
 
     /* The agent writes these: */
     _Atomic uint64_t log_clock_ns; /* log time less the monotonic clock */
-    uint64_t reading_count;        /* since the process serves */
+    uint64_t reading_count;        /* since the process first served */
     struct meter_reading readings[FIGURES_SECONDS + 1];
 };
 
@@ -34,9 +42,16 @@ struct meter {
 
 /* Before the first record of a slice. */
 void meter_begin(struct meter *meter, uint64_t record_ns);
+/* The slice's commands before this record are old. */
+static inline void meter_skip(struct meter *meter, const struct machine *machine)
+{
+    meter->seen_commands = machine->commands;
+    meter->seen_rejections = machine->rejections;
+    meter->first_ns = machine->command.time_ns;
+}
 /* At each upkeep. It ends the slice. */
-void meter_pass(struct meter *meter, const struct machine *machine, uint64_t now_ns, bool serves,
-                bool is_behind);
+void meter_pass(struct meter *meter, const struct machine *machine, uint64_t now_ns,
+                enum meter_slice slice, bool is_behind);
 /* The thread has had no work since that upkeep. */
 void meter_rest(struct meter *meter, uint64_t now_ns, bool is_behind);
 

@@ -49,7 +49,7 @@ static void slice(uint64_t count, uint64_t waited_ns, uint64_t took_ns)
     meter_begin(&meter, machine.progress.time_ns);
     machine.commands += count;
     now_ns += took_ns;
-    meter_pass(&meter, &machine, now_ns, true, false);
+    meter_pass(&meter, &machine, now_ns, SLICE_AWAITED, false);
     meter_rest(&meter, now_ns, false);
 }
 
@@ -102,7 +102,7 @@ static void a_backlog_spreads_over_its_log_time(void **state)
     meter_begin(&meter, EPOCH_NS + now_ns - 400 * MS);
     machine.progress.time_ns = EPOCH_NS + now_ns - 100 * MS;
     machine.commands = 400;
-    meter_pass(&meter, &machine, now_ns, true, true);
+    meter_pass(&meter, &machine, now_ns, SLICE_AWAITED, true);
     assert_int_equal(meter_lag_ns(&meter), 100 * MS);
     assert_about(after(SECOND)->p50_us, 200000);
     assert_about(member.figures.max_us, 400000);
@@ -122,11 +122,36 @@ static void a_load_does_not_count(void **state)
     (void)state;
     meter_begin(&meter, EPOCH_NS);
     machine.commands = machine.rejections = 7;
-    meter_pass(&meter, &machine, now_ns, false, false);
+    meter_pass(&meter, &machine, now_ns, SLICE_OLD, false);
     slice(1, MS, 0);
     assert_int_equal(after(SECOND)->commands, 1);
     assert_int_equal(member.figures.rejections, 0);
     assert_about(member.figures.max_us, 1000);
+}
+
+static void the_first_figures_have_what_waited_for_the_load(void **state)
+{
+    (void)state;
+    meter.reading_count = 0;
+    member.role = LEAT_SERVER_LOADING;
+    assert_int_equal(after(SECOND)->flags, 0);
+    slice(4, 3 * SECOND, SECOND);
+    member.role = LEAT_SERVER_PUBLISHER;
+    assert_about(after(0)->max_us, 4000000);
+    assert_int_equal(member.figures.busy_permille, 0);
+    assert_int_equal(after(2 * SECOND)->command_rate, 20);
+}
+
+/* The only process loads each of its snapshots. */
+static void a_later_load_keeps_the_figures(void **state)
+{
+    (void)state;
+    slice(1, 0, SECOND);
+    member.role = LEAT_SERVER_LOADING;
+    assert_int_equal(after(0)->flags, 0);
+    member.role = LEAT_SERVER_STANDBY;
+    assert_about(after(SECOND)->max_us, 1000000);
+    assert_int_equal(member.figures.busy_permille, 500);
 }
 
 static void a_wrong_wall_clock_gives_way_to_log_time(void **state)
@@ -158,6 +183,8 @@ static void only_processes_that_answer_give_the_latency(void **state)
     publisher->figures = (struct figures){0}; /* of release 0.5 */
     assert_int_equal(service_figures(&control, runs).p99_us, 0);
     assert_int_equal(service_figures(&control, runs).busy_permille, 11);
+    publisher->role = LEAT_SERVER_STANDBY;
+    assert_int_equal(service_figures(&control, runs).p99_us, 11);
     standby->figures = (struct figures){0};
     assert_int_equal(service_figures(&control, runs).flags, 0);
 }
@@ -170,6 +197,8 @@ int main(void)
         cmocka_unit_test_setup(a_backlog_spreads_over_its_log_time, start),
         cmocka_unit_test_setup(a_handler_that_hangs_is_busy_and_lags, start),
         cmocka_unit_test_setup(a_load_does_not_count, start),
+        cmocka_unit_test_setup(the_first_figures_have_what_waited_for_the_load, start),
+        cmocka_unit_test_setup(a_later_load_keeps_the_figures, start),
         cmocka_unit_test(a_wrong_wall_clock_gives_way_to_log_time),
         cmocka_unit_test_setup(only_processes_that_answer_give_the_latency, start)};
     return cmocka_run_group_tests(tests, NULL, NULL);

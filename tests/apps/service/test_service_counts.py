@@ -147,7 +147,7 @@ def measuring(cluster, load, calls):
         process.terminate()
         same(process.wait(), 0, "the process's status")
         text = path.read_text("utf-8")
-        callees = re.findall(r"^cfn=meter_(begin|pass|rest).*\ncalls=(\d+) .*\n\S+ (\d+)$", text, re.M)
+        callees = re.findall(r"^cfn=meter_(begin|pass|rest|kind).*\ncalls=(\d+) .*\n\S+ (\d+)$", text, re.M)
         counts.append((sum(int(count) + int(times) * VDSO_INSTRUCTIONS * (name == "begin")
                            for name, times, count in callees), int(re.search(r"^summary: (\d+)", text, re.M)[1])))
     check(len(callees) >= 3, f"the meter's functions: {callees}")

@@ -24,10 +24,33 @@ def row_of(service, node=None):
     return next(row for row in snapshot["rows"] if row["name"] == service.name), snapshot["services"]
 
 
+def figures_of(service, process, commands):
+    """Its row, once it has counted at least so many."""
+    return until(lambda: next((row for row in service.do("info")["processes"] if row["pid"] == process.process.pid and
+                               (row["served_commands"] or 0) >= commands), None), f"{commands} commands")
+
+
+def a_restart_counts_what_has_waited(service, process):
+    """The old commands do not count. The last new one has waited for the nine before it."""
+    process.kill()
+    for _ in range(10):
+        service.append(b"echo")
+    row = figures_of(service, service.serve(fault="slow"), 10)
+    check(row["served_commands"] == 10 and row["latency_max_ns"] >= 190 * MS, f"the new process: {row}")
+
+
+def a_standby_that_is_behind_has_no_latency(service):
+    """No caller has waited for it. Otherwise it would show a slow service after its takeover."""
+    caller, standby = service.caller(), service.serve()
+    with standby.paused():
+        caller("call", "echo")
+    same(figures_of(service, standby, 1)["latency_max_ns"], None, "the standby's latency")
+
+
 def commands_and_rejections_are_counted(cluster):
     service = Service(cluster)
     same(service.do("info")["busy_percent"], None, "the figure of a service without a process")
-    service.serve(fault="slow")
+    process = service.serve(fault="slow")
     for caller in service.caller(), service.caller(direct=True):
         caller("call", "add 1")
         caller.answer("call", "reject no")
@@ -45,6 +68,8 @@ def commands_and_rejections_are_counted(cluster):
     line = rf"^SERVICE .* BUSY \n{service.name}( +[\d.]+){{2}}( +[\d.]+ m?s){{4}} +[\d.]+% $"
     until(lambda: service.call("echo") is not None and
           re.search(line, run(service.node, "top", "--interval", "100ms").stdout.decode(), re.M), "the line of top")
+    a_restart_counts_what_has_waited(service, process)
+    a_standby_that_is_behind_has_no_latency(service)
 
 
 def a_backlog_saturates_and_lags(cluster):
