@@ -460,7 +460,9 @@ service-operations.md has the procedures.
 	_commands_ counts keepalives too, like the offsets, and _replayed_commands_ does not.
 
 	*--history* first prints each command with the program's reply, as *service history* does. That
-	includes direct replies. It and _replayed_commands_ need a program with libleat-service 0.6.
+	includes direct replies. With *-n*, the lines come when the program has ended. *--count* limits
+	the lines, and not the replay. *--history* and _replayed_commands_ need a program with
+	libleat-service 0.6.
 
 	Ctrl-C on a terminal is left to _PROGRAM_, so that can be a debugger. The replay lasts until
 	_PROGRAM_ ends. SIGTERM, or a SIGINT that a process sends, ends both.

@@ -96,7 +96,7 @@ _leat() {
     'service skip') options='--timer --session --command --timeout' ;;
     'service upgrade') options='--force --format --timeout' ;;
     'service resume') options='--accept-loss --timeout' ;;
-    'service replay') options='--backup --key-file --from-snapshot --history --from --to --user --session --match --rejected' ;;
+    'service replay') options='--backup --key-file --from-snapshot --history --last --count --from --to --user --session --match --rejected' ;;
     'service rm') options=--yes ;;
     txn) options='--if-offset --timeout --quiet' ;;
     'log move') options='--to --from --cancel --unpin --no-wait --timeout' logs=true ;;

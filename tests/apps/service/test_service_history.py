@@ -86,6 +86,8 @@ def it_lists_calls_and_replay_adds_direct_replies(cluster):
     found, summary = replayed(service)
     same((found, summary["replayed_commands"]), (rows, 6), "the replay")
     same(replayed(service, "--rejected", "--from", rows[2]["offset"])[0], [rows[3]], "a direct rejection")
+    same(replayed(service, "--to", rows[4]["offset"], "-n", 3, "--count", 2)[0], rows[2:4], "what led to a command")
+    same([replayed(service, *words)[0] for words in (("-n", 0), ("-n", 99))], [[], rows], "none, and more than all")
     check("replayed 6 commands" in service.replay(), "the replay's count")
 
     follower = spawn(service.node, "service", "history", service.name, "--json", "-f", "-n", 1, "--count", 2)

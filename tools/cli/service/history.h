@@ -47,8 +47,8 @@ struct history_line {
 
 struct history_filter {
     const char *from_text, *to_text, *user_text, *match;
-    uint64_t session;
-    bool has_session, wants_rejections;
+    uint64_t session, last, count;
+    bool has_session, wants_rejections, has_last, has_count;
     /* From those: */
     struct cli_start from, to;
     uint32_t user;
@@ -59,6 +59,8 @@ struct history_filter {
     {"from", CLI_TEXT, &(filter).from_text, NULL}, {"to", CLI_TEXT, &(filter).to_text, NULL},      \
         {"user", CLI_TEXT, &(filter).user_text, NULL},                                             \
         {"session", CLI_NUMBER, &(filter).session, &(filter).has_session},                         \
+        {"last", CLI_NUMBER, &(filter).last, &(filter).has_last},                                  \
+        {"count", CLI_NUMBER, &(filter).count, &(filter).has_count},                               \
         {"match", CLI_TEXT, &(filter).match, NULL},                                                \
     {                                                                                              \
         "rejected", CLI_FLAG, &(filter).wants_rejections, NULL                                     \

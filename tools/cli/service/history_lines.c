@@ -32,6 +32,8 @@ int history_filter_finish(const struct cli_common *common, struct history_filter
     struct leat_grant grant;
     char who[128];
     filter->is_json = common->json;
+    if (!filter->has_count)
+        filter->count = UINT64_MAX;
     if (filter->user_text) {
         if (snprintf(who, sizeof(who), "user:%s", filter->user_text) >= (int)sizeof(who) ||
             !cli_grantee(who, &grant))
@@ -56,7 +58,7 @@ int history_filter_finish(const struct cli_common *common, struct history_filter
 bool history_filter_is_given(const struct history_filter *filter)
 {
     return filter->from_text || filter->to_text || filter->user_text || filter->match ||
-           filter->has_session || filter->wants_rejections;
+           filter->has_session || filter->wants_rejections || filter->has_last || filter->has_count;
 }
 
 bool history_is_past(const struct history_filter *filter, uint64_t offset, uint64_t time_ns)

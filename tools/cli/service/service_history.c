@@ -179,12 +179,9 @@ int cli_service_history(int count, char **arguments)
 {
     struct cli_common common = {.name = "service history", .help = help};
     struct history_filter filter = {0};
-    struct pass pass = {.filter = &filter, .most = UINT64_MAX};
-    uint64_t last = 0;
-    bool follows = false, has_last = false;
+    struct pass pass = {.filter = &filter};
+    bool follows = false;
     const struct cli_option options[] = {{"follow", CLI_FLAG, &follows, NULL},
-                                         {"last", CLI_NUMBER, &last, &has_last},
-                                         {"count", CLI_NUMBER, &pass.most, NULL},
                                          HISTORY_FILTER_OPTIONS(filter)};
     int exit_code = cli_read(&common, options, COUNT(options), count, arguments);
     if (common.done || (exit_code = cli_name_operand(&common)) != CLI_OK ||
@@ -196,8 +193,9 @@ int cli_service_history(int count, char **arguments)
     for (enum store_log log = STORE_IN; log <= STORE_OUT && exit_code == CLI_OK; log++)
         exit_code = cli_mirror_await(&common, history.store.client, history.store.logs[log]);
     int rc = exit_code == CLI_OK ? bounds_find(&pass) : LEAT_OK;
-    if (exit_code == CLI_OK && rc == LEAT_OK && has_last)
-        rc = last_find(&pass, last);
+    if (exit_code == CLI_OK && rc == LEAT_OK && filter.has_last)
+        rc = last_find(&pass, filter.last);
+    pass.most = filter.count;
     history.follows = follows;
     pass.end = follows ? UINT64_MAX : pass.end;
     if (exit_code == CLI_OK && rc == LEAT_OK && (rc = pass_run(&pass)) == LEAT_OK)

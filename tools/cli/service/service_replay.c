@@ -30,8 +30,8 @@ static const char help[] =
     "  --backup DIR            read this backup; needs no cluster, but room in $TMPDIR [/var/tmp]\n"
     "  --key-file FILE         the secret of an encrypted backup\n"
     "  --history               print each command with the program's reply, also a direct one.\n"
-    "                          --from, --to, --user, --session, --match and --rejected choose\n"
-    "                          among them, as for leat service history\n"
+    "                          --from, --to, --user, --session, --match, --rejected, -n and\n"
+    "                          --count choose among them, as for leat service history\n"
     "\n"
     "examples:\n"
     "  leat service replay exchange --history --user 4001 -- java -jar exchange.jar\n"
@@ -329,8 +329,9 @@ int cli_service_replay(int count, char **arguments)
     if (key_file && !backup)
         return cli_usage(&common, "--key-file needs --backup");
     if (history_filter_is_given(&filter) && !has_history)
-        return cli_usage(&common, "--from, --to, --user, --session, --match and --rejected need "
-                                  "--history. --from-snapshot sets where the replay starts");
+        return cli_usage(
+            &common, "--from, --to, --user, --session, --match, --rejected, -n and --count need "
+                     "--history. --from-snapshot sets where the replay starts");
     if ((exit_code = history_filter_finish(&common, &filter)) != CLI_OK)
         return exit_code;
     if (filter.from.kind == CLI_START_END)
