@@ -237,7 +237,7 @@ static void call_end(struct client *client, const struct leat_session_reply *rep
     if (reply->base.error != LEAT_OK) {
         enum call_outcome outcome =
             reply->base.error == LEAT_EREJECTED ? CALL_REJECTED : CALL_FAILED;
-        if (outcome == CALL_REJECTED && now_ns < load->began_ns)
+        if (outcome == CALL_REJECTED && call.due_ns < load->began_ns)
             return;
         if (!result->first_reasons[outcome][0])
             reason_put(result->first_reasons[outcome], call.line, &reply->base);

@@ -87,7 +87,8 @@ static void findings_print(const cJSON *findings)
     {
         const char *status = leat_json_string(row, "status");
         if (strcmp(status, "warning") == 0 || strcmp(status, "error") == 0)
-            printf("leat doctor: %s: %s\n", status, leat_json_string(row, "text"));
+            printf("leat doctor: %s: %s: %s\n", status, leat_json_string(row, "check"),
+                   leat_json_string(row, "text"));
     }
 }
 

@@ -24,6 +24,7 @@
 #define HEADER_BYTES      40u
 #define PLAIN_BYTES       (HEADER_BYTES + 9 * INDEXES)
 #define PACKED_BYTES      (PLAIN_BYTES + 1024) /* above deflate's bound */
+#define HALVING_ROWS      5u
 #define DOUBLE_ONE        UINT64_C(0x3ff0000000000000)
 
 static const char *const suffixes[] = {"hgrm", "hlog"};
@@ -61,12 +62,28 @@ int hdr_check(const char *prefix)
 
 /* ---- the percentile distribution ---- */
 
+static void row_write(FILE *file, double value_us, double fraction, uint64_t seen)
+{
+    (void)fprintf(file, "%12.3f %2.12f %10" PRIu64, value_us, fraction, seen);
+    if (fraction < 1)
+        (void)fprintf(file, " %14.2f", 1 / (1 - fraction));
+    (void)fputc('\n', file);
+}
+
+/* The rows go halfway to 100% in HALVING_ROWS steps, and so on. Every file needs the same ones,
+ * because HdrHistogram's plotter takes the percentiles of all curves from the first file. */
+static double row_fraction(unsigned row)
+{
+    return 1 - ldexp(1 - (row % HALVING_ROWS) / (2.0 * HALVING_ROWS), -(int)(row / HALVING_ROWS));
+}
+
 static void distribution_write(FILE *file, const struct leat_histogram *latency)
 {
     const double total = (double)latency->count;
     const double mean_us = total > 0 ? (double)latency->sum_ns / 1e3 / total : 0;
     double squares = 0;
     uint64_t seen = 0;
+    unsigned row = 0;
     (void)fprintf(file, "%12s %14s %10s %14s\n\n", "Value", "Percentile", "TotalCount",
                   "1/(1-Percentile)");
     for (unsigned bucket = 0; bucket < LEAT_HISTOGRAM_BUCKETS; bucket++) {
@@ -75,10 +92,12 @@ static void distribution_write(FILE *file, const struct leat_histogram *latency)
         double value_us = (double)intervals_bucket_ns(latency, bucket) / 1e3;
         squares += (value_us - mean_us) * (value_us - mean_us) * (double)latency->buckets[bucket];
         seen += latency->buckets[bucket];
-        (void)fprintf(file, "%12.3f %2.12f %10" PRIu64, value_us, (double)seen / total, seen);
-        if (seen < latency->count)
-            (void)fprintf(file, " %14.2f", total / (total - (double)seen));
-        (void)fputc('\n', file);
+        /* Beyond one in `total`, the rows would say nothing new. */
+        while (row_fraction(row) * total <= (double)seen &&
+               (row == 0 || (1 - row_fraction(row - 1)) * total >= 1))
+            row_write(file, value_us, row_fraction(row++), seen);
+        if (seen == latency->count)
+            row_write(file, value_us, 1, seen);
     }
     (void)fprintf(file,
                   "#[Mean    = %12.3f, StdDeviation   = %12.3f]\n"

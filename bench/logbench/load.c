@@ -219,6 +219,15 @@ static int load_start(struct load_client *load, struct leat_client *client, uint
     return started;
 }
 
+/* Starts those that became due between the last pass and the stop, as far as the window allows. */
+static int load_start_last(struct load_client *load, struct leat_client *client, uint8_t *bytes)
+{
+    int started = load->options->rate > 0 ? (int)LOAD_BATCH : 0;
+    while (started == (int)LOAD_BATCH)
+        started = load_start(load, client, bytes, load->stop_ns - 1);
+    return started;
+}
+
 int load_flush(struct leat_client *client, uint64_t timeout_ns)
 {
     uint64_t end_ns = leat_clock_monotonic_ns() + timeout_ns;
@@ -273,10 +282,13 @@ static int load_loop(struct load_client *load, struct leat_client *client, uint8
         load_look(load);
         load_note_away(load, now_ns);
         load_watch(load, client, now_ns);
+        bool was_stopping = stopping;
         stopping = now_ns >= load->stop_ns;
         if (stopping && now_ns - load->stop_ns > LOAD_DRAIN_NS)
             break;
-        int started = stopping ? 0 : load_start(load, client, bytes, now_ns);
+        int started = !stopping      ? load_start(load, client, bytes, now_ns)
+                      : was_stopping ? 0
+                                     : load_start_last(load, client, bytes);
         if (started < 0)
             return started;
         bool waits =

@@ -202,7 +202,7 @@ The output has a row for each outcome, with its own count and latencies:
 	The calls that were due within the measured time. The rate counts only applied calls.
 
 *rejected*
-	Those that were rejected after the warm-up. The first reason is shown, with its line of _FILE_.
+	Those that were due then, and were rejected. The first reason is shown, with its line of _FILE_.
 
 *failed*
 	Those that timed out, lost their session or had too large a reply, also during the warm-up.

@@ -164,6 +164,11 @@ def a_stall_is_not_hidden(cluster: Cluster) -> None:
     same(all_due(run), 300, "the calls that were due")
     check(run["errors"] > 0 and run["errors_us"]["p50"] > 1e6, run)
     check(run["behind"] > 0 and run["latency_us"]["max"] > 1e6, run)
+    slow = Service(cluster)  # it ends the calls of the warm-up late
+    slow.serve(fault="slow")
+    run = called(cluster, "--attach", slow.node.socket, "--service", slow.name, "--rate", 100, "--warm", 0.3,
+                 "--seconds", 0.3, "--commands", written(cluster, "in", b"add 1\nreject no"))
+    same((run["latency_us"]["count"], run["rejected"]), (15, 15), "the calls that were due after the warm-up")
 
 
 def a_lost_session_fails_the_run(cluster: Cluster) -> None:
@@ -181,10 +186,14 @@ def hdr_histogram_reads_the_files(cluster: Cluster) -> None:
     socket = cluster.start().socket
     for command in ("call", "--replies", "direct", "--html", "call.html"), ("append", "--no-limits"):
         run = json.loads(bench(cluster, *command, "--attach", socket, "--json", "--hdr", "out", "--rate", 1000,
-                               "--clients", 2, "--seconds", 2.5))
+                               "--clients", 2, "--seconds", 2.5, "--in-flight", 4096))
+        same(run["behind"], 0, "what was never sent, although the window had room")
         subprocess.run(["java", "-cp", HDR_JAR, "org.HdrHistogram.HistogramLogProcessor", "-i", "out.hlog", "-o",
                         "java", "-outputValueUnitRatio", "1000"], cwd=cluster.dir, check=True, timeout=WAIT)
         same(len(re.findall(r"^ *\d.* I:", Path(cluster.dir, "java").read_text(), re.M)), 2, "the intervals")
+        own, theirs = (re.findall(r"^ *[\d.]+ (0\.\d+) ", Path(cluster.dir, name).read_text(), re.M)[:50]
+                       for name in ("out.hgrm", "java.hgrm"))
+        same(own[:len(theirs)], theirs, "the percentiles, which the plotter takes from one file for all")
         for name in "out.hgrm", "java.hgrm":
             rows = [[float(cell) for cell in line.split()] for line in Path(cluster.dir, name).read_text().splitlines()
                     if re.match(r" *\d", line)]
@@ -250,7 +259,8 @@ def ctrl_c_leaves_nothing(cluster: Cluster) -> None:
 def the_feature_level_stays(cluster: Cluster) -> None:
     node = cluster.start()
     bench(cluster, "call", "--attach", node.socket, code=1, saying="feature level 6")
-    bench(cluster, *report_words(cluster, node), saying="calls are not measured")
+    text = bench(cluster, *report_words(cluster, node)[:-1], saying="calls are not measured")
+    check(not re.search(r"^leat doctor: \w+: (?!\w+: )", text, re.M), f"a finding does not name its check: {text}")
     check("load_p50" in sections_of(os.path.join(cluster.dir, "logbench.html")), "the page")
     same(ask(node, "node", "ls")["feature_level"], 5, "the level")
 
