@@ -192,11 +192,15 @@ static void pass_role_changed(struct node_log *log, const struct leat_core_effec
     log->table->led_changed = true;
     logs_note_reign(log, core->role == LEAT_LEADER ? core->term : 0);
     log_tell_leadership(log);
-    log->leading.preferred_ns = log->leading.unfit_ns = 0;
+    if (log->table->round_trip_ns != 0) /* a new leader must not keep a candidate's timeout */
+        campaign_adapt(log);
+    log->leading.preferred_ns = 0;
     log->leading.hosts = log->leading.append_limit = 0;
     uint32_t leader = peers_node_id(log->peers, core->leader);
-    if (leader != 0 && core->role != LEAT_LEADER)
+    if (leader != 0 && core->role != LEAT_LEADER) {
         log->leading.predecessor_id = leader;
+        log->leading.unfit_ns = 0; /* a leader that keeps being elected again keeps counting */
+    }
     logger_line(log->env->out, LEAT_LOG_INFO,
                 "log %u: %s in term %u, leader %u, end %lu, durable %lu, commit %lu%s%s", log->id,
                 role_names[core->role], core->term, leader, (unsigned long)core->memory_pos,

@@ -65,6 +65,8 @@ bool leat_estimate_is_better(struct leat_estimate other, struct leat_estimate pr
 {
     if (leat_estimate_is_never(other) || leat_estimate_is_never(present))
         return !leat_estimate_is_never(other);
+    if (other.is_troubled && !present.is_troubled)
+        return false;
     if (other.most_us + margin_us(other.most_us, noise_us) < present.least_us)
         return true;
     return present.is_troubled && !other.is_troubled &&

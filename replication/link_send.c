@@ -17,6 +17,7 @@
 #define BACKOFF_MAX     10u
 #define ACK_DELAY_DECAY 32u
 #define REORDER_DECAY   16u
+#define PAUSE_NS_MAX    4000000u /* a full datagram at 3 Mbit/s */
 
 /* ---- sending ---- */
 
@@ -129,6 +130,7 @@ __attribute__((noinline)) static void link_on_acked(struct leat_link *link, uint
     leat_window_on_acked(&link->window, entry->sent_ns, out->acked_bytes,
                          out->limited_end - sequence <= LEAT_LINK_RING);
     out->acked_bytes = 0;
+    out->backoff_ns -= out->backoff_ns / 4;
 }
 
 /* Returns the newest ack-eliciting sequence, or `end`. */
@@ -192,6 +194,14 @@ static uint32_t link_skip_arrived(const struct leat_link *link, uint32_t sequenc
     }
 }
 
+/* LK13. On a short path, even the smallest window is far above a rate limit that drops. */
+static void link_back_off(struct leat_link_sender *out, uint64_t now_ns)
+{
+    out->backoff_ns = min_u64(2 * out->backoff_ns + LEAT_LINK_GRANULARITY_NS, PAUSE_NS_MAX);
+    out->resume_ns = now_ns + out->backoff_ns;
+    out->paced_ns = max_u64(out->paced_ns, out->resume_ns);
+}
+
 static void entry_detect_loss(struct leat_link *link, struct leat_link_entry *entry,
                               uint64_t now_ns)
 {
@@ -205,6 +215,8 @@ static void entry_detect_loss(struct leat_link *link, struct leat_link_entry *en
     entry->state = LEAT_LINK_LOST;
     entry->losses += entry->losses < UINT8_MAX;
     out->lost_count++;
+    if (entry->losses > 1 && entry == leat_link_entry(link, out->floor))
+        link_back_off(out, now_ns);
     out->reorder_window_ns -= out->reorder_window_ns / REORDER_DECAY;
     out->lossy_until_ns = now_ns + LOSSY_NS;
     link->lost_total++;
@@ -276,6 +288,8 @@ bool leat_link_next_lost(struct leat_link *link, uint64_t now_ns, uint32_t *io_s
 {
     const struct leat_link_sender *out = &link->out;
     bool has_room = out->bytes_in_flight < link->window.bytes && out->paced_ns <= now_ns;
+    if (now_ns < out->resume_ns)
+        return false;
     while (out->lost_count > 0 && (has_room || *io_sequence == out->floor)) {
         LEAT_ASSERT(*io_sequence != out->next);
         if (leat_link_entry(link, *io_sequence)->state == LEAT_LINK_LOST)
@@ -307,7 +321,8 @@ static uint64_t link_probe_timeout_ns(const struct leat_link *link)
     const struct leat_link_sender *out = &link->out;
     uint64_t heartbeat_ns = link->config.heartbeat_ns;
     uint64_t margin_ns = out->waited_ns < out->lossy_until_ns ? LOSSY_PROBE_NS : heartbeat_ns / 2;
-    return out->waited_ns + link->window.rtt.smoothed_ns + 2 * link->window.rtt.variation_ns +
+    return max_u64(out->waited_ns, out->resume_ns) + link->window.rtt.smoothed_ns +
+           2 * link->window.rtt.variation_ns +
            min_u64(margin_ns << min_u64(out->pto_count, BACKOFF_MAX), heartbeat_ns);
 }
 
@@ -355,5 +370,7 @@ uint64_t leat_link_deadline_ns(const struct leat_link *link, uint64_t now_ns)
         due_ns = min_u64(due_ns, leat_link_early_probe_ns(link));
     if (out->loss_time_ns != 0)
         due_ns = min_u64(due_ns, out->loss_time_ns);
+    if (out->resume_ns > now_ns)
+        due_ns = min_u64(due_ns, out->resume_ns);
     return out->paced_ns > now_ns ? min_u64(due_ns, out->paced_ns) : due_ns;
 }

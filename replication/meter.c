@@ -30,6 +30,15 @@ static struct leat_estimate samples_range(const struct leat_samples *samples)
     return range;
 }
 
+static void peak_note(struct leat_link_meter *meter, uint64_t time_us,
+                      const struct leat_meter_limits *limits)
+{
+    if (time_us < leat_meter_peak_us(meter, limits->now_ns))
+        return;
+    meter->peak_us = (uint32_t)min_u64(time_us, LEAT_ESTIMATE_UNKNOWN);
+    meter->peak_until_ns = limits->now_ns + limits->memory_ns;
+}
+
 void leat_meter_take_round_trip(struct leat_link_meter *meter, uint32_t round_trip_us,
                                 uint32_t queue_us, const struct leat_meter_limits *limits)
 {
@@ -40,6 +49,8 @@ void leat_meter_take_round_trip(struct leat_link_meter *meter, uint32_t round_tr
     uint32_t excused_us = (uint32_t)min_u64(queue_us, round_trip_us - meter->best_us);
     samples_add(&meter->round_trips, round_trip_us, is_first);
     samples_add(&meter->unqueued, round_trip_us - excused_us, is_first);
+    if (meter->sample_count == LEAT_FITNESS_SAMPLES)
+        peak_note(meter, samples_range(&meter->round_trips).least_us, limits);
     /* On a path with jitter, the shortest round trip ever is luck, and no measure of lateness. */
     uint32_t most_us = samples_range(&meter->round_trips).most_us;
     if (meter->sample_count < LEAT_FITNESS_SAMPLES || most_us < meter->usual_us)
@@ -108,6 +119,7 @@ void leat_meter_take_outage(struct leat_link_meter *meter, uint64_t silence_ns,
     if (meter->flaps) /* the memory does not end during an outage */
         meter->outage.until_ns = limits->now_ns + 1;
     leat_memory_note(&meter->outage, limits->now_ns, limits->memory_ns);
+    peak_note(meter, silence_ns / 1000, limits);
 }
 
 void leat_meter_take_traffic(struct leat_link_meter *meter, uint32_t sent, uint32_t lost,
@@ -126,6 +138,27 @@ void leat_meter_take_traffic(struct leat_link_meter *meter, uint32_t sent, uint3
         return;
     meter->lag_us = lasting_us;
     leat_memory_note(&meter->lag, limits->now_ns, limits->memory_ns);
+}
+
+/* The window keeps the losses at a rate limit below what it tolerates. But they never end. */
+void leat_meter_take_light_traffic(struct leat_link_meter *meter, uint32_t sent, uint32_t lost,
+                                   const struct leat_meter_limits *limits)
+{
+    uint64_t now_ns = limits->now_ns;
+    if (now_ns - meter->last_loss_ns > LEAT_WHILE_NS / 2) {
+        meter->series = (struct leat_losses){0};
+        meter->first_loss_ns = now_ns;
+    }
+    losses_add(&meter->series, sent, lost);
+    if (lost == 0)
+        return;
+    meter->last_loss_ns = now_ns;
+    if (now_ns - meter->first_loss_ns < LEAT_WHILE_NS)
+        return;
+    if (losses_exceed(&meter->series, LEAT_LOSS_TOLERANCE * LEAT_FITNESS_TIMES))
+        leat_memory_note(&meter->loss, now_ns, limits->memory_ns);
+    meter->series = (struct leat_losses){0};
+    meter->first_loss_ns = now_ns;
 }
 
 /* ---- the result ---- */

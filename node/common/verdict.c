@@ -36,8 +36,8 @@ static void verdict_rate(struct node_env *env, uint32_t others_us)
     if (disk->best_us == 0 || disk->write_us < disk->best_us)
         disk->best_us = disk->write_us;
     uint32_t usual_us = others_us != 0 && others_us < disk->best_us ? others_us : disk->best_us;
-    leat_rating_compare(&disk->slow, disk->write_us,
-                        (uint32_t)least(env->config->election_min_ns / 1000, UINT32_MAX),
+    uint64_t floor_ns = larger(env->config->election_min_ns, LEAT_TICK_NS_MIN);
+    leat_rating_compare(&disk->slow, disk->write_us, (uint32_t)least(floor_ns / 1000, UINT32_MAX),
                         (struct leat_reference){usual_us, usual_us});
     if (disk->slow.is_bad && !was_slow)
         logger_limited(env->out, &rate, env->now_ns, LEAT_LOG_WARNING,

@@ -122,6 +122,14 @@ struct leat_estimate monitor_way(const struct peer_table *peers, unsigned from, 
                                   .is_troubled = peer->wire_version >= LEAT_WIRE_VERSION_FITNESS};
 }
 
+uint32_t monitor_told_most_us(const struct peer_table *peers, unsigned from, unsigned to)
+{
+    uint32_t most_us = from == peers->env->self && from != to
+                           ? peers->all[peers->of_member[to]].monitor.told_most_us
+                           : monitor_way(peers, from, to).most_us;
+    return most_us < LEAT_ESTIMATE_UNKNOWN ? most_us : 0;
+}
+
 /* Returns true if a rating is in doubt. */
 static bool links_judge(struct peer_table *peers)
 {

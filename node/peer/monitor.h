@@ -21,9 +21,11 @@
 #include "dataplane/wire_fitness.h"
 #include "replication/meter.h"
 
-#define MONITOR_SILENT_TICKS 4u                  /* without a direct message: the link is cut */
-#define MONITOR_TRAINS_MAX   4u                  /* asked for in a tick, and sent */
-#define MONITOR_REPORT_NS    (2 * LEAT_WHILE_NS) /* for which a report counts */
+#define MONITOR_SILENT_TICKS    4u                  /* without a direct message: the link is cut */
+#define MONITOR_TRAINS_MAX      4u                  /* asked for in a tick, and sent */
+#define MONITOR_REPORT_NS       (2 * LEAT_WHILE_NS) /* for which a report counts */
+#define MONITOR_NOISE_US        128u                /* as a train's unit: 2 Gbit/s */
+#define MONITOR_NOISE_SHARED_US 1600u /* 160 Mbit/s, where the scheduler also spaces datagrams */
 
 struct peer_table;
 struct node_peer;
@@ -61,6 +63,7 @@ struct monitor_peer {
     struct leat_estimate measured; /* the link, by this worker's samples */
     struct leat_estimate link;     /* and by the peer's too */
     struct leat_estimate way;      /* the route in use */
+    uint32_t told_most_us;         /* its upper bound for the peers (FT18) */
     uint64_t rerouted_ns;          /* since when another route has been wanted */
     struct monitor_report report;
 };
@@ -108,6 +111,8 @@ const struct monitor_report *monitor_report_of(const struct peer_table *peers,
 void monitor_tick(struct peer_table *peers);
 /* The round trip on the route between two members, of which either may be this node. */
 struct leat_estimate monitor_way(const struct peer_table *peers, unsigned from, unsigned to);
+/* FT18. The upper bound of that way, as `from` tells it to others. 0: it tells none. */
+uint32_t monitor_told_most_us(const struct peer_table *peers, unsigned from, unsigned to);
 /* The peer has a new incarnation. */
 void monitor_forget(struct peer_table *peers, unsigned index);
 /* A heartbeat or a reply is about to be sent. */

@@ -74,6 +74,17 @@ static uint64_t link_lag_ns(const struct peer_table *peers, const struct leat_li
                      (larger(delivered, 1) * layer->config.datagram_bytes));
 }
 
+/* FT20. All links of a port may be busy, so each has only its share of what the trains show. */
+static bool link_is_light(const struct peer_table *peers, const struct node_peer *peer,
+                          const struct leat_link *layer, uint64_t delivered)
+{
+    uint64_t share_ns =
+        (uint64_t)peer->monitor.health.least_ns * LEAT_FITNESS_TIMES * peers->cluster_size;
+    uint64_t unit_us = larger(share_ns / 1000, MONITOR_NOISE_SHARED_US);
+    uint64_t busy_us = delivered * layer->config.datagram_bytes * unit_us / LEAT_TRAIN_UNIT_BYTES;
+    return busy_us < monitor_tick_ns(peers) / 1000;
+}
+
 /* FT12: losses behind a wide window, and lag on a sound link, come from this worker's own load. */
 static void link_take_traffic(struct peer_table *peers, struct node_peer *peer)
 {
@@ -93,6 +104,9 @@ static void link_take_traffic(struct peer_table *peers, struct node_peer *peer)
     bool is_relayed = peer->via != 0 && peer->via == monitor->counted_via;
     monitor->counted_via = peer->via;
     uint32_t lag_us = microseconds(link_lag_ns(peers, layer, sent - lost));
+    if ((is_direct || is_relayed) && link_is_light(peers, peer, layer, sent - lost))
+        leat_meter_take_light_traffic(is_direct ? &monitor->meter : &monitor->detour, sent, lost,
+                                      &limits);
     lost = layer->window.bytes <= LEAT_HARMLESS_BYTES ? lost : 0;
     leat_meter_take_traffic(&monitor->meter, is_direct ? sent : 0, is_direct ? lost : 0,
                             is_direct && is_troubled ? lag_us : 0, &limits);

@@ -37,7 +37,7 @@ static struct leat_wire_way way_for(const struct node_peer *peer, unsigned recei
                                             .cost = is_offered ? (uint8_t)cost : LEAT_ROUTE_NONE,
                                             .hops = monitor->hops},
                                   .least_us = monitor->way.least_us,
-                                  .most_us = monitor->way.most_us,
+                                  .most_us = monitor->told_most_us,
                                   .inbound = (uint8_t)(monitor->inbound >> 8),
                                   .both = (uint8_t)(monitor->both >> 8),
                                   .is_troubled = monitor->way.is_troubled};
@@ -55,9 +55,9 @@ static uint32_t ways_list(const struct peer_table *peers, unsigned receiver,
         if (peer->node_id == 0)
             continue;
         if (monitor->both == 0 && peer->via == 0 &&
-            (!has_times || monitor->way.most_us <= monitor_noise_us(peers)))
+            (!has_times || monitor->told_most_us <= monitor_noise_us(peers)))
             payload->times.usual_us =
-                (uint32_t)larger(payload->times.usual_us, monitor->way.most_us);
+                (uint32_t)larger(payload->times.usual_us, monitor->told_most_us);
         else if (has_times)
             payload->ways[count++] = way_for(peer, receiver);
         else

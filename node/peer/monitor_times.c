@@ -5,20 +5,17 @@
 #include "base/compare.h"
 #include "peers.h"
 
-#define TICK_NS_MIN     25000000u
-#define TICK_NS_MAX     250000000u
-#define NOISE_US        128u  /* as a train's unit: 2 Gbit/s */
-#define NOISE_SHARED_US 1600u /* 160 Mbit/s, where the scheduler also spaces datagrams */
+#define TICK_NS_MAX 250000000u
 
 uint64_t monitor_tick_ns(const struct peer_table *peers)
 {
     const struct leat_config *config = peers->env->config;
-    return larger(least(config->election_max_ns, TICK_NS_MAX), TICK_NS_MIN);
+    return larger(least(config->election_max_ns, TICK_NS_MAX), LEAT_TICK_NS_MIN);
 }
 
 uint32_t monitor_noise_us(const struct peer_table *peers)
 {
-    return peers->env->config->idle == LEAT_IDLE_SPIN ? NOISE_US : NOISE_SHARED_US;
+    return peers->env->config->idle == LEAT_IDLE_SPIN ? MONITOR_NOISE_US : MONITOR_NOISE_SHARED_US;
 }
 
 const struct monitor_report *monitor_report_of(const struct peer_table *peers,

@@ -176,6 +176,7 @@ struct node_transport {
     struct transport_memory *memory;
     struct node_port_budget *port; /* worker 0's `own_port` */
     uint64_t surveyed_ns;          /* when the next two were taken from the workers' `live` */
+    uint64_t yielded_ns;           /* when bulk data last waited for credit */
     uint64_t earned_bytes;
     bool is_port_live;
     struct node_live_traffic live;

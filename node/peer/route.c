@@ -3,6 +3,7 @@
  * Chooses the way to each peer, by distance vectors of estimates. See monitor.h.
  */
 #include "base/assert.h"
+#include "base/compare.h"
 #include "peers.h"
 
 struct route {
@@ -21,6 +22,16 @@ static const struct monitor_report *relay_report(const struct peer_table *peers,
     return is_usable ? report : NULL;
 }
 
+/* FT15. A relay that loses too probably has the link's limit, unless trains show a slow link. */
+static struct leat_estimate detour_under_load(const struct peer_table *peers,
+                                              const struct monitor_peer *monitor)
+{
+    struct leat_estimate detour = leat_meter_under_load(&monitor->detour, peers->env->now_ns);
+    if (!detour.is_troubled || (monitor->both & (LEAT_TROUBLE_SLOW | LEAT_TROUBLE_CUT)))
+        return detour;
+    return leat_estimate_worse(detour, leat_meter_under_load(&monitor->meter, peers->env->now_ns));
+}
+
 static struct route route_through(const struct peer_table *peers, const struct node_peer *peer,
                                   unsigned via)
 {
@@ -32,9 +43,10 @@ static struct route route_through(const struct peer_table *peers, const struct n
     if (!onward || !onward->is_offered || onward->hops >= LEAT_RELAY_HOPS_MAX)
         return (struct route){.via = via, .way = LEAT_NO_WAY};
     struct leat_estimate way = leat_estimate_add(relay->monitor.link, onward->way);
-    return (struct route){
-        via, onward->hops + 1u,
-        leat_estimate_worse(way, leat_meter_under_load(&peer->monitor.detour, peers->env->now_ns))};
+    if ((relay->monitor.both | onward->both) & LEAT_TROUBLE_SLOW) /* it would delay their traffic */
+        way.most_us = (uint32_t)larger(way.most_us, LEAT_ESTIMATE_UNKNOWN);
+    return (struct route){via, onward->hops + 1u,
+                          leat_estimate_worse(way, detour_under_load(peers, &peer->monitor))};
 }
 
 /* Among relays that are alike, the present one stays, unless another has fewer hops. */
@@ -64,6 +76,11 @@ static struct route route_wanted(const struct peer_table *peers, const struct no
     return leat_estimate_is_better(relayed.way, direct.way, noise_us) ? relayed : direct;
 }
 
+static struct leat_estimate times_of(struct leat_estimate way)
+{
+    return (struct leat_estimate){way.least_us, way.most_us, false};
+}
+
 void relay_choose_route(struct peer_table *peers, unsigned index)
 {
     struct node_peer *peer = &peers->all[index];
@@ -73,8 +90,9 @@ void relay_choose_route(struct peer_table *peers, unsigned index)
     /* A detour that gains nothing ends at once, as after an outage. It can only fail. */
     bool is_needless =
         wanted.via == 0 &&
-        (wanted.way.is_troubled ? leat_estimate_is_better(wanted.way, route.way, noise_us)
-                                : leat_estimate_is_as_good(wanted.way, route.way, noise_us));
+        (wanted.way.is_troubled
+             ? leat_estimate_is_better(times_of(wanted.way), times_of(route.way), noise_us)
+             : leat_estimate_is_as_good(wanted.way, route.way, noise_us));
     bool is_urgent = leat_estimate_is_never(route.way) || is_needless;
     if (leat_has_lasted(&peer->monitor.rerouted_ns, wanted.via != route.via, peers->env->now_ns,
                         is_urgent ? 0 : LEAT_WHILE_NS)) {
@@ -85,5 +103,7 @@ void relay_choose_route(struct peer_table *peers, unsigned index)
     LEAT_ASSERT(route.via != index + 1 && route.hops <= LEAT_RELAY_HOPS_MAX);
     peer->via = (uint8_t)route.via;
     peer->monitor.way = route.way;
+    uint32_t peak_us = leat_meter_peak_us(&peer->monitor.meter, peers->env->now_ns);
+    peer->monitor.told_most_us = (uint32_t)larger(route.way.most_us, route.via == 0 ? peak_us : 0);
     peer->monitor.hops = (uint8_t)route.hops;
 }

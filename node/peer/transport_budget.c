@@ -43,10 +43,14 @@ bool transport_bulk_yields(struct peer_table *peers, const struct node_link *lin
     if (!transport->is_port_live || leat_link_bulk_has_room(link->layer))
         return false;
     uint64_t spent = atomic_load_explicit(&transport->port->spent_bytes, memory_order_relaxed);
-    return budget_credit(transport, spent) < link->layer->config.datagram_bytes;
+    bool yields = budget_credit(transport, spent) < link->layer->config.datagram_bytes;
+    if (yields)
+        transport->yielded_ns = peers->env->now_ns;
+    return yields;
 }
 
-/* Credit from the time before a transfer began would let it begin with a burst. */
+/* Credit from the time before a transfer began would let it begin with a burst. A transfer that has
+ * waited for credit has begun, although live bytes may come only once in a long round trip. */
 void transport_charge_bulk(struct peer_table *peers, uint32_t bytes)
 {
     struct node_transport *transport = &peers->transport;
@@ -55,8 +59,9 @@ void transport_charge_bulk(struct peer_table *peers, uint32_t bytes)
     budget_survey(transport, now_ns);
     uint64_t spent = atomic_load_explicit(&port->spent_bytes, memory_order_relaxed);
     uint64_t credit = budget_credit(transport, spent);
-    if (now_ns > atomic_load_explicit(&port->spent_ns, memory_order_relaxed) +
-                     peers->env->config->heartbeat_ns)
+    uint64_t spent_ns = atomic_load_explicit(&port->spent_ns, memory_order_relaxed);
+    bool has_waited = transport->yielded_ns >= spent_ns;
+    if (now_ns > spent_ns + (has_waited ? LIVE_NS : peers->env->config->heartbeat_ns))
         credit = 0;
     credit -= bytes < credit ? bytes : credit;
     if (transport->earned_bytes - credit > spent)

@@ -158,7 +158,8 @@ uint64_t transport_majority_rtt_ns(const struct peer_table *peers)
     for (unsigned i = 0; i < peers->count; i++) {
         const struct node_peer *peer = &peers->all[i];
         const struct node_link *link = &peer->links[peers_worker_of(peer, peers->env->number)];
-        if (!link->known || !link->layer || peer->is_client || !peers_is_live(peers, peer))
+        if (!link->known || !link->layer || peer->is_client || !peers_is_live(peers, peer) ||
+            (link->fitness_flags & LEAT_FITNESS_DISK_TROUBLES)) /* its vote would come late */
             continue;
         /* The link layer's minimum learns late that a path has become longer. */
         uint64_t trip_ns =

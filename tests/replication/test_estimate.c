@@ -43,7 +43,8 @@ static void a_trouble_is_avoided_only_at_no_clear_cost(void **state)
     (void)state;
     assert_true(is_better(sound(40), troubled(20)));
     assert_false(is_better(sound(80000), (struct leat_estimate){20, 900000, true}));
-    assert_true(is_better(troubled(20), sound(80000)));
+    assert_false(is_better(troubled(20), sound(80000)));
+    assert_true(is_better(troubled(20), troubled(80000)));
     assert_false(is_better(troubled(20), troubled(40)));
 }
 

@@ -137,6 +137,28 @@ static void test_heavy_loss_closes_it(void **state)
     assert_true(rig.from.window.bytes < 8 * BYTES);
 }
 
+/* LK13. Without the pauses, these eight losses would take less than a millisecond. */
+static void test_lost_repairs_pause_the_link(void **state)
+{
+    (void)state;
+    struct message message;
+    uint64_t begin_ns = rig.now_ns;
+    arrive(send_new(LEAT_LINK_LOG));
+    (void)send_new(LEAT_LINK_LOG);
+    for (unsigned losses = 0; losses < 8; losses++) {
+        ping();
+        while (!send_repair(&message)) {
+            assert_false(leat_link_may_send(&rig.from, rig.now_ns, LEAT_LINK_LOG));
+            assert_true(leat_link_deadline_ns(&rig.from, rig.now_ns) > rig.now_ns);
+            rig.now_ns = leat_link_deadline_ns(&rig.from, rig.now_ns);
+        }
+    }
+    assert_in_range(rig.now_ns - begin_ns, 3 * MS, 4 * MS);
+    arrive(message);
+    (void)stream(100, 0);
+    assert_true(rig.from.out.backoff_ns < LEAT_LINK_GRANULARITY_NS);
+}
+
 static void test_delay_loses_nothing(void **state)
 {
     (void)state;
@@ -304,6 +326,7 @@ int main(void)
         cmocka_unit_test_setup(test_light_loss_keeps_the_window_open, setup),
         cmocka_unit_test_setup(test_heavy_loss_closes_it, setup),
         cmocka_unit_test_setup(test_old_congestion_causes_no_questions, setup),
+        cmocka_unit_test_setup(test_lost_repairs_pause_the_link, setup),
         cmocka_unit_test_setup(test_delay_loses_nothing, setup),
         cmocka_unit_test_setup(test_jitter_does_not_close_the_window, setup),
         cmocka_unit_test_setup(test_reordering_is_learned, setup),

@@ -113,6 +113,39 @@ static void the_second_outage_is_flapping(void **state)
     assert_int_equal(troubles_after(1, (struct sample){0}), 0);
 }
 
+static void a_lasting_queue_is_remembered_as_the_peak(void **state)
+{
+    (void)state;
+    (void)troubles_after(8, (struct sample){.round_trip_us = 50});
+    (void)troubles_after(3, (struct sample){.round_trip_us = 9000, .queue_us = 9000});
+    assert_int_equal(leat_meter_peak_us(&meter, limits.now_ns), 50);
+    (void)troubles_after(1, (struct sample){.round_trip_us = 9000, .queue_us = 9000});
+    (void)troubles_after(39, (struct sample){.round_trip_us = 50});
+    assert_int_equal(leat_meter_peak_us(&meter, limits.now_ns), 9000);
+    (void)troubles_after(1, (struct sample){.round_trip_us = 50});
+    assert_int_equal(leat_meter_peak_us(&meter, limits.now_ns), 50);
+    leat_meter_take_outage(&meter, S / 2, &limits);
+    assert_int_equal(leat_meter_peak_us(&meter, limits.now_ns), 500000);
+}
+
+static unsigned troubles_after_light(unsigned ticks, uint32_t sent, uint32_t lost)
+{
+    for (; ticks > 0; ticks--) {
+        limits.now_ns += TICK_NS;
+        leat_meter_take_light_traffic(&meter, sent, lost, &limits);
+    }
+    return leat_meter_troubles(&meter, limits.now_ns);
+}
+
+static void only_lasting_losses_of_light_traffic_show_a_limit(void **state)
+{
+    (void)state;
+    assert_int_equal(troubles_after_light(1, 2000, 500), 0);
+    assert_int_equal(troubles_after_light(8, 2000, 0), 0);
+    assert_int_equal(troubles_after_light(20, 2000, 2), 0);
+    assert_int_equal(troubles_after_light(8, 2000, 20), LEAT_TROUBLE_LIMITED | LEAT_TROUBLE_AVOID);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -123,6 +156,8 @@ int main(void)
         cmocka_unit_test_setup(loss_is_a_problem_from_four_percent, setup),
         cmocka_unit_test_setup(what_only_load_shows_is_remembered, setup),
         cmocka_unit_test_setup(the_second_outage_is_flapping, setup),
+        cmocka_unit_test_setup(a_lasting_queue_is_remembered_as_the_peak, setup),
+        cmocka_unit_test_setup(only_lasting_losses_of_light_traffic_show_a_limit, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

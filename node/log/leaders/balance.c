@@ -68,6 +68,20 @@ static uint64_t balance_harmless(const struct node_log *log, uint64_t members, s
     return balance_as_good(log, members, hosts);
 }
 
+/* A leader loads all of its links, and the next one may have the same fault. */
+static uint64_t balance_soundest(const struct node_log *log, uint64_t members)
+{
+    uint64_t soundest = 0;
+    for (int fewest = LEAT_MEMBERS_MAX; members != 0;) {
+        uint8_t member = leat_member_take(&members);
+        int count = __builtin_popcountll(fitness_troubled_ways(log, member, log->core.voters.mask));
+        if (count <= fewest)
+            soundest = (count < fewest ? 0 : soundest) | leat_member_bit(member);
+        fewest = count < fewest ? count : fewest;
+    }
+    return soundest;
+}
+
 /* The fittest of them, and among those the best for the hosts that append. One of these hosts wins
  * a tie, except against the placement's leader, to which the balancer would move the log on. */
 static uint64_t balance_best(const struct node_log *log, uint64_t members)
@@ -78,27 +92,44 @@ static uint64_t balance_best(const struct node_log *log, uint64_t members)
         members = balance_as_good(log, members,
                                   fitness_for_hosts(log, member, fitness_of(log, member).commit));
     }
+    members = balance_soundest(log, members);
     int placed = peers_member_of(log->peers, log->group.placement.leader_id);
     uint64_t appending = members & log->leading.hosts;
     return appending == 0 || (placed >= 0 && (members >> placed & 1)) ? members : appending;
+}
+
+/* That voter commits sooner, or has a sound way to a host that appends (FT19). Or this node's port
+ * sends slowly, and would have to send each byte only once. */
+static bool balance_gains(const struct node_log *log, unsigned member, struct fitness own)
+{
+    struct fitness other = fitness_of(log, member);
+    if (fitness_is_better(log, other, own) &&
+        leat_estimate_is_better(other.commit, own.commit, monitor_noise_us(log->peers)))
+        return true;
+    uint64_t bit = leat_member_bit(member);
+    uint64_t soundest = balance_soundest(log, bit | leat_member_bit(log->env->self));
+    if (!(soundest & bit) || other.rank > own.rank ||
+        (fitness_flags(log, member) & LEAT_FITNESS_DISK_TROUBLES))
+        return false;
+    /* FT2: a troubled successor must have fewer troubled links, and be no slower. */
+    if (other.commit.is_troubled &&
+        (soundest != bit || fitness_is_better(log, own, other) || !own.commit.is_troubled))
+        return false;
+    return fitness_relieves_host(log, member) || (soundest == bit && fitness_sends_slowly(log));
 }
 
 /* The best of the voters that are better than this leader. 0: there is none. A voter that only has
  * a better rank waits for the balancer. */
 static uint64_t balance_better(const struct node_log *log, struct fitness own)
 {
-    uint32_t noise_us = monitor_noise_us(log->peers);
     uint64_t better = 0;
+    /* FT14: this host's appends would still cross its links. That gains only where its port sends
+     * slowly, because each byte then leaves once. */
+    if (fitness_serves_itself(log, log->env->self) && !fitness_sends_slowly(log))
+        return 0;
     for (uint64_t left = balance_successors(log); left != 0;) {
         uint8_t member = leat_member_take(&left);
-        struct fitness other = fitness_of(log, member);
-        /* FT14: this host's appends would still cross its links. That gains only where those are
-         * slow, because each byte then leaves once. */
-        if (fitness_serves_itself(log, log->env->self) &&
-            !(log->peers->all[log->peers->of_member[member]].monitor.both & LEAT_TROUBLE_SLOW))
-            continue;
-        if (fitness_is_better(log, other, own) &&
-            leat_estimate_is_better(other.commit, own.commit, noise_us))
+        if (balance_gains(log, member, own))
             better |= leat_member_bit(member);
     }
     return balance_best(log, balance_harmless(log, better, own));
@@ -149,11 +180,11 @@ static bool balance_disk_blocks(const struct node_log *log)
         return true;
     if (core->commit_d - core->durable_pos <= unwritten_bytes / 2)
         return false;
-    if (disk->hangs && log->leading.full_pos == log->chain.position)
-        return true;
+    bool is_full = log->leading.full_pos == log->chain.position;
     /* FT14: as a follower's, this host would be held to the disk's rate too. */
-    return unwritten_bytes > log->arena.arena_bytes / 2 &&
-           !fitness_serves_itself(log, log->env->self);
+    if (fitness_serves_itself(log, log->env->self))
+        return is_full && (disk->flags & LEAT_FITNESS_DISK_STUCK);
+    return (is_full && disk->hangs) || unwritten_bytes > log->arena.arena_bytes / 2;
 }
 
 static bool balance_disk_hangs(const struct node_log *log, struct fitness own)
@@ -211,20 +242,23 @@ static int balance_wanted(struct node_log *log)
     return other.rank < own.rank || (is_placed && is_as_good) ? target : -1;
 }
 
-/* FT16: the log's last leader runs, and health names the link to it. */
+/* FT16: the log's last leader runs, and the link to it has a fault. */
 static bool balance_sees_fault(const struct node_log *log)
 {
     const struct node_peer *peer = peers_other(log->peers, log->leading.predecessor_id);
-    return peer &&
-           (peer->monitor.both & (LEAT_TROUBLE_NAMED | LEAT_TROUBLE_WARNED) & ~LEAT_TROUBLE_CUT);
+    return peer && !(peer->monitor.both & LEAT_TROUBLE_CUT) &&
+           (peer->monitor.both & (LEAT_TROUBLE_AVOID | LEAT_TROUBLE_LATE));
 }
 
 /* FT14: the hosts that append would be worse off. Then the wait begins again, until nobody has
  * appended during one. */
 static bool balance_spares_hosts(struct node_log *log, unsigned target)
 {
+    uint64_t troubled = fitness_troubled_ways(log, target, log->leading.hosts) &
+                        ~fitness_troubled_ways(log, log->env->self, log->leading.hosts);
     if (log->leading.spared_pos == log->core.memory_pos ||
-        balance_harmless(log, leat_member_bit(target), fitness_of(log, log->env->self)) != 0)
+        (troubled == 0 &&
+         balance_harmless(log, leat_member_bit(target), fitness_of(log, log->env->self)) != 0))
         return false;
     log->leading.spared_pos = log->core.memory_pos;
     log->leading.preferred_ns = 0;

@@ -41,6 +41,16 @@ enum fitness_rank fitness_rank(const struct node_log *log, unsigned member)
                : FITNESS_PREFERRED;
 }
 
+/* FT18: another voter's way has the upper bound that either end remembers. */
+static struct leat_estimate way_of(const struct node_log *log, unsigned member, unsigned voter)
+{
+    struct leat_estimate way = monitor_way(log->peers, member, voter);
+    if (member != log->env->self)
+        way.most_us =
+            (uint32_t)larger(way.most_us, monitor_told_most_us(log->peers, voter, member));
+    return way;
+}
+
 /* A commit need not wait for its leader's disk. A bad one is a trouble all the same, because the
  * leader's arena fills. FT2: a disk that has not written lately is no proof of a better one. */
 static struct fitness fitness_without(const struct node_log *log, unsigned member, unsigned absent)
@@ -54,13 +64,16 @@ static struct fitness fitness_without(const struct node_log *log, unsigned membe
             continue;
         }
         struct leat_estimate write = write_of(log, voter);
-        votes[count] = leat_estimate_add(monitor_way(log->peers, member, voter), write);
+        votes[count] = leat_estimate_add(way_of(log, member, voter), write);
         proven += !write.is_troubled && write.least_us != 0;
     }
     struct fitness fitness = {fitness_rank(log, member), leat_estimate_commit(votes, count)};
     if (write_of(log, member).is_troubled && proven >= leat_quorum_size(count) &&
         !fitness_serves_itself(log, member))
         fitness.commit.is_troubled = true;
+    if (member != log->env->self) /* a successor must write, also before its disk has a rating */
+        fitness.commit.most_us =
+            (uint32_t)larger(fitness.commit.most_us, write_of(log, member).most_us);
     return fitness;
 }
 
@@ -107,6 +120,46 @@ struct leat_estimate fitness_for_hosts(const struct node_log *log, unsigned memb
     const struct leat_estimate mean = {.least_us = (uint32_t)(least_us / larger(count, 1)),
                                        .most_us = (uint32_t)(most_us / larger(count, 1))};
     return leat_estimate_add(mean, commit);
+}
+
+uint64_t fitness_troubled_ways(const struct node_log *log, unsigned member, uint64_t among)
+{
+    uint64_t troubled = 0;
+    while (among != 0) {
+        unsigned other = leat_member_take(&among);
+        if (log->peers->node_ids[other] != 0 &&
+            monitor_way(log->peers, member, other).is_troubled &&
+            !leat_estimate_is_never(monitor_way(log->peers, log->env->self, other)))
+            troubled |= leat_member_bit(other);
+    }
+    return troubled;
+}
+
+/* A relay comes first: it costs less, and shows whether the host's other links have the fault. */
+bool fitness_relieves_host(const struct node_log *log, unsigned member)
+{
+    uint64_t present = fitness_troubled_ways(log, log->env->self, log->leading.hosts);
+    uint64_t other = fitness_troubled_ways(log, member, log->leading.hosts);
+    for (uint64_t left = other & ~present ? 0 : present & ~other; left != 0;) {
+        unsigned host = leat_member_take(&left);
+        const struct monitor_peer *monitor = &log->peers->all[log->peers->of_member[host]].monitor;
+        if (monitor->rerouted_ns == 0 &&
+            leat_estimate_is_better(monitor_way(log->peers, member, host), monitor->way,
+                                    monitor_noise_us(log->peers)))
+            return true;
+    }
+    return false;
+}
+
+bool fitness_sends_slowly(const struct node_log *log)
+{
+    for (uint64_t left = fitness_candidates(log); left != 0;) {
+        const struct monitor_report *report = monitor_report_of(
+            log->peers, &log->peers->all[log->peers->of_member[leat_member_take(&left)]]);
+        if (!report || !(report->routes[log->env->self].inbound & LEAT_TROUBLE_SLOW))
+            return false;
+    }
+    return true;
 }
 
 /* ---- successors ---- */

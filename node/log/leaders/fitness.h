@@ -35,6 +35,13 @@ bool fitness_is_better(const struct node_log *log, struct fitness other, struct 
 /* The mean time of an append under that voter, on the hosts that have appended in this term. */
 struct leat_estimate fitness_for_hosts(const struct node_log *log, unsigned member,
                                        struct leat_estimate commit);
+/* Those of `among` to which that voter's way is troubled. Unreachable nodes are left out. */
+uint64_t fitness_troubled_ways(const struct node_log *log, unsigned member, uint64_t among);
+/* The other voters all find the link from this node slow. */
+bool fitness_sends_slowly(const struct node_log *log);
+/* FT19. Under that voter, a host that appends would have a way without trouble in place of a
+ * troubled one, and no host the reverse. */
+bool fitness_relieves_host(const struct node_log *log, unsigned member);
 /* The other voters that are live and can write. */
 uint64_t fitness_candidates(const struct node_log *log);
 /* Those of `among` than which none of them is better. */

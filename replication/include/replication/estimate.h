@@ -17,6 +17,9 @@
 /* For so long a remedy must have been the better choice. */
 #define LEAT_WHILE_NS UINT64_C(1000000000)
 
+/* The monitor's shortest tick. No write is slow that takes less. */
+#define LEAT_TICK_NS_MIN UINT64_C(25000000)
+
 /* Measurements scatter, above all on a busy host. So a time is known only between two bounds. */
 struct leat_estimate {
     uint32_t least_us;

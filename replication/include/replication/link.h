@@ -82,6 +82,8 @@ struct leat_link_sender {
     bool bulk_yields;      /* the caller's: the port carries live traffic */
     uint64_t awaited_ns;   /* when that message was sent */
     uint64_t ack_delay_ns; /* the recent peak of what such answers took beyond the round trip */
+    uint64_t backoff_ns;   /* LK13: the pause after a repair that was lost */
+    uint64_t resume_ns;    /* the end of the last such pause */
 };
 
 enum leat_link_debt { LEAT_LINK_OWES_ACK = 1, LEAT_LINK_OWES_REPORT = 2 };

@@ -26,9 +26,11 @@ struct leat_link_meter {
     uint32_t usual_us;    /* the lowest upper bound so far */
     uint8_t sample_count; /* of round trips, up to LEAT_FITNESS_SAMPLES */
     uint32_t lag_us;      /* while `lag` holds */
-    struct leat_losses heartbeats, messages;
-    uint64_t counted_ns;
-    uint64_t late_ns; /* since when the round trip has been long */
+    struct leat_losses heartbeats, messages, series;
+    uint32_t peak_us; /* until `peak_until_ns` */
+    uint64_t counted_ns, peak_until_ns;
+    uint64_t late_ns;                     /* since when the round trip has been long */
+    uint64_t first_loss_ns, last_loss_ns; /* of the present series under light traffic */
     struct leat_memory loss, lag, outage;
     bool is_lossy, is_late, flaps;
 };
@@ -51,6 +53,15 @@ void leat_meter_take_outage(struct leat_link_meter *meter, uint64_t silence_ns,
 /* Once in a tick: what the link layer sent and lost, and for how long it has been behind. */
 void leat_meter_take_traffic(struct leat_link_meter *meter, uint32_t sent, uint32_t lost,
                              uint32_t lag_us, const struct leat_meter_limits *limits);
+/* FT20. What was sent and lost at a rate far below that of the trains. */
+void leat_meter_take_light_traffic(struct leat_link_meter *meter, uint32_t sent, uint32_t lost,
+                                   const struct leat_meter_limits *limits);
+
+/* FT18. The longest outage or lasting round trip that is remembered. */
+static inline uint32_t leat_meter_peak_us(const struct leat_link_meter *meter, uint64_t now_ns)
+{
+    return now_ns < meter->peak_until_ns ? meter->peak_us : 0;
+}
 
 uint32_t leat_meter_loss_ppm(const struct leat_link_meter *meter);
 /* Bits of enum leat_link_trouble. */

@@ -10,7 +10,6 @@
 #include "leat/leat.h"
 #include "sickness.h"
 
-#define RECORD_BYTES  1000u
 #define IN_FLIGHT_MAX 1024u
 
 struct sick_load sick_load;
@@ -45,7 +44,7 @@ void *sick_placer_main(void *context)
 void *sick_client_main(void *context)
 {
     static const uint8_t record[SICK_RECORD_BYTES_MAX];
-    size_t length = draw.sick_record_bytes != 0 ? draw.sick_record_bytes : RECORD_BYTES;
+    size_t length = draw.sick_record_bytes != 0 ? draw.sick_record_bytes : SICK_RECORD_BYTES;
     const struct sim_node *node = context;
     const struct leat_options options = {.socket = cluster_socket(node->host.number)};
     struct leat_client *client = NULL;

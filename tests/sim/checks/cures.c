@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "check_private.h"
 #include "drawn_sickness.h"
 #include "faults.h"
@@ -19,6 +20,7 @@
 #define LEFT_OUT_NS (5 * SIM_S)
 /* Fewer batches would let chance decide the comparison, so a slow run is counted for longer. */
 #define COUNTED_BATCHES 400u
+#define COUNTED_APPENDS 4000u
 #define COUNTED_NS_MAX  (12 * SIM_S)
 
 enum { CURES_ON, CURES_OFF, CURES_DEAD_REMOTE, CURES_DEAD_LOCAL };
@@ -34,6 +36,8 @@ bool __wrap_leat_estimate_is_better(struct leat_estimate other, struct leat_esti
                                     uint32_t noise_us);
 void __real_log_transfer(struct node_log *log, int member);
 void __wrap_log_transfer(struct node_log *log, int member);
+bool __real_fitness_sends_slowly(const struct node_log *log);
+bool __wrap_fitness_sends_slowly(const struct node_log *log);
 
 bool __wrap_leat_estimate_is_better(struct leat_estimate other, struct leat_estimate present,
                                     uint32_t noise_us)
@@ -45,6 +49,11 @@ void __wrap_log_transfer(struct node_log *log, int member)
 {
     if (!are_off || sick_load.is_placing)
         __real_log_transfer(log, member);
+}
+
+bool __wrap_fitness_sends_slowly(const struct node_log *log)
+{
+    return !are_off && __real_fitness_sends_slowly(log);
 }
 /* NOLINTEND(bugprone-reserved-identifier) */
 
@@ -58,6 +67,18 @@ void cures_draw(void)
     draw.balance_after_ms = 200;
     draw.rack_timers = world_draw(STREAM_SICKNESS, 2);
     draw.in_flight = in_flight[world_draw(STREAM_SICKNESS, 3)];
+}
+
+/* A lighter load costs the simulator less. A limit that drops shows only under a load above it, so
+ * that is twice the limit. */
+static uint64_t left_out_gap_ns(const struct drawn_sickness *sickness)
+{
+    uint64_t gap_ns = 2 * SIM_MS, batch_bits = draw.in_flight * SICK_RECORD_BYTES * 8;
+    for (unsigned i = 0; i < sickness->count; i++) {
+        if (sickness->faults[i].kind == DRAWN_POLICER)
+            gap_ns = least(gap_ns, batch_bits * SIM_MS / sickness->faults[i].amount / 2);
+    }
+    return larger(gap_ns, 100 * SIM_US);
 }
 
 /* A limit that drops cannot be seen without load, so a node gets its logs back for a new attempt
@@ -108,6 +129,14 @@ static uint64_t counted_ns(const struct drawn_sickness *sickness)
     return (span_ns + period_ns - 1) / period_ns * period_ns;
 }
 
+static uint64_t relayed_count(void)
+{
+    uint64_t count = 0;
+    for (unsigned node = 0; node < DRAWN_NODES; node++)
+        count += check_workers[node][0] ? check_workers[node][0]->peers.monitor.relayed : 0;
+    return count;
+}
+
 static void count_and_print(const struct drawn_sickness *sickness, unsigned first, unsigned host)
 {
     uint64_t step_ns = counted_ns(sickness), span_ns = 0, appends = 0;
@@ -116,7 +145,8 @@ static void count_and_print(const struct drawn_sickness *sickness, unsigned firs
     do {
         appends += sick_run_for(step_ns, draw.in_flight, 100 * SIM_US);
         span_ns += step_ns;
-    } while (span_ns < COUNTED_NS_MAX && appends < COUNTED_BATCHES * draw.in_flight);
+    } while (span_ns < COUNTED_NS_MAX &&
+             (appends < COUNTED_BATCHES * draw.in_flight || appends < COUNTED_APPENDS));
     qsort(sick_load.times_us, sick_load.time_count, sizeof(sick_load.times_us[0]), time_order);
     printf("cures: {\"rate\": %" PRIu64 ", \"median_us\": %u, \"changes\": %" PRIu64
            ", \"first_leader\": %u, \"leader\": %d, \"host\": %u, \"rack_timers\": %" PRIu64
@@ -125,6 +155,7 @@ static void count_and_print(const struct drawn_sickness *sickness, unsigned firs
            sick_load.time_count > 0 ? sick_load.times_us[sick_load.time_count / 2] : UINT32_MAX,
            sick_most_changes(), first, sick_leader(SICK_LOG), host, draw.rack_timers,
            draw.in_flight);
+    printf("\"relayed\": %" PRIu64 ", ", relayed_count());
     drawn_print(sickness);
     printf("}\n");
     (void)fflush(stdout);
@@ -158,8 +189,7 @@ void cures_run(void)
         kill_and_place(sickness.faults[0].node, host);
     } else {
         drawn_begin(&sickness);
-        /* This much saturates a sick port, and costs the simulator less. */
-        (void)sick_run_for(LEFT_OUT_NS - 100 * SIM_MS, draw.in_flight, 2 * SIM_MS);
+        (void)sick_run_for(LEFT_OUT_NS - 100 * SIM_MS, draw.in_flight, left_out_gap_ns(&sickness));
     }
     count_and_print(&sickness, (unsigned)first, host);
 }

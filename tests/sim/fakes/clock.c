@@ -135,7 +135,10 @@ void leat_idle_step(struct leat_idle *idle, uint64_t now_ns, unsigned work_count
     sim_current->busy_ns = 0;
     if (work_count > 0)
         thread_sleep(PASS_NS + busy_ns);
-    if (work_count > 0)
+    /* A worker that has yielded since its last look at the port must look again. */
+    bool has_news = sim_current->has_news;
+    sim_current->has_news = false;
+    if (work_count > 0 || has_news)
         return;
     sim_current->idle = sim_current->works = true;
     thread_wait(world.now_ns + sleep_idle_ns(idle));

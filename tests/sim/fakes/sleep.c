@@ -153,14 +153,18 @@ void sleep_check_pass(const struct node_worker *worker, unsigned work)
     thread->sleep.worker = worker;
 }
 
-/* A spinning worker sees a link's timer at once. Its other timers are far longer than a pass. */
+/* A spinning worker sees a link's timer at once. The logs' timers matter only where rates are
+ * compared, and its others are far longer than a pass. */
 uint64_t sleep_idle_ns(const struct leat_idle *idle)
 {
     const struct node_worker *worker = sim_current->sleep.worker;
-    if (idle->strategy != LEAT_IDLE_SPIN || !worker ||
-        worker->peers.transport.due_ns >= worker->env.now_ns + idle->longest_ns)
+    if (idle->strategy != LEAT_IDLE_SPIN || !worker)
         return idle->longest_ns;
     uint64_t due_ns = worker->peers.transport.due_ns, now_ns = worker->env.now_ns;
+    if (draw.counts_sickness != 0 && worker->logs.due_next_ns < due_ns)
+        due_ns = worker->logs.due_next_ns;
+    if (due_ns >= now_ns + idle->longest_ns)
+        return idle->longest_ns;
     return due_ns > now_ns + PASS_NS ? due_ns - now_ns : PASS_NS;
 }
 

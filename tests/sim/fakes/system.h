@@ -85,6 +85,7 @@ struct sim_thread {
     bool waiting, waking, done;
     bool polling;       /* in poll(): looks again when one of its descriptors changed */
     bool idle;          /* a worker without work: goes on when something comes for it */
+    bool has_news;      /* something came for it while it was not idle */
     bool put_off;       /* it was due while its process was paused */
     bool works;         /* it was idle once: a worker's */
     bool must_not_wait; /* it runs a non-blocking client (NB1) */

@@ -247,6 +247,7 @@ bool process_lives(int pid)
 void process_wake_workers(struct sim_process *process)
 {
     for (struct sim_thread *thread = process->threads; thread; thread = thread->next) {
+        thread->has_news = !thread->idle;
         if (thread->idle)
             thread_wake(thread);
     }

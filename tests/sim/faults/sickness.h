@@ -49,6 +49,7 @@ uint64_t sick_most_changes(void);
 
 #define SICK_LOG              2u /* an id that the ledger does not know */
 #define SICK_WAIT_NS          (60 * SIM_S)
+#define SICK_RECORD_BYTES     1000u
 #define SICK_RECORD_BYTES_MAX 60000u
 
 /* actors/sick_client.c. The client fills its window after each `gap_ns`. */
