@@ -179,15 +179,8 @@ static uint32_t relapse_flag(struct peer_table *peers, bool is_sick)
                                                                           : 0;
 }
 
-/* The reports that take one relay would share a long datagram with the relay's own. If that link's
- * MTU is small too, none would ever arrive. So they leave one by one while any takes a relay. */
 static void reports_send(struct peer_table *peers, uint64_t trains)
 {
-    bool are_apart = false;
-    for (unsigned i = 0; i < peers->count; i++)
-        are_apart |= peers->all[i].node_id != 0 && peers->all[i].via != 0;
-    if (are_apart)
-        monitor_flush(peers);
     for (unsigned i = 0; i < peers->count; i++) {
         struct node_peer *peer = &peers->all[i];
         if (!peer_is_watched(peers, peer) || peer->wire_version < LEAT_WIRE_VERSION_FITNESS)
@@ -195,8 +188,6 @@ static void reports_send(struct peer_table *peers, uint64_t trains)
         monitor_send_reports(
             peers, i,
             trains >> i & 1 ? leat_train_ask(&peer->monitor.health, peers->env->now_ns) : 0);
-        if (are_apart)
-            monitor_flush(peers);
     }
 }
 

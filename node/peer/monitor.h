@@ -138,8 +138,6 @@ void monitor_take_report(struct peer_table *peers, unsigned index,
 uint64_t monitor_choose_trains(struct peer_table *peers, int median, bool anyone_tests);
 void monitor_send_train(struct peer_table *peers, unsigned index, unsigned other,
                         const struct leat_wire_fitness *request);
-/* Later messages begin new datagrams. */
-void monitor_flush(struct peer_table *peers);
 /* A train's message without padding, in place of a heartbeat that takes a relay. */
 void monitor_send_short(struct peer_table *peers, unsigned index, unsigned other);
 void monitor_take_train(struct peer_table *peers, unsigned index,

@@ -90,7 +90,7 @@ void monitor_send_short(struct peer_table *peers, unsigned index, unsigned other
     train_send(peers, index, other, (struct leat_wire_train){0}, 0);
 }
 
-void monitor_flush(struct peer_table *peers)
+static void train_flush(struct peer_table *peers)
 {
     if (peers->sealer)
         seal_flush(peers);
@@ -115,7 +115,7 @@ void monitor_send_train(struct peer_table *peers, unsigned index, unsigned other
     while (sent < count && !leat_port_is_full(peers->env->port, index)) {
         train_send(peers, index, other, body, size - (uint32_t)sizeof(struct train_head));
         if (++sent % larger(count / TRAIN_PARTS, 1) == 0 || sent == count)
-            monitor_flush(peers);
+            train_flush(peers);
     }
     body.sending_ns = leat_clock_monotonic_ns() - began_ns;
     if (sent > 0)

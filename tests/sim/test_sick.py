@@ -93,6 +93,12 @@ def backlog(_, sick_mbit):
     assert not counts["leads"] and counts["changes"] == 1 and counts["rate"] > 0
 
 
+def long_backlog(_):
+    """A leader that repeated its transfer instead would still hold appends up after five seconds."""
+    counts = run("slow_sending", sick_mbit=6, sick_record_bytes=60000, rack_timers=0, sick_ms=5500)
+    assert not counts["leads"] and counts["changes"] == 1 and counts["rate"] > 1000
+
+
 def placed_by_hand(_):
     """With balance_after 0, the fault is named and the leader stays."""
     counts = run("slow_sending", sick_mbit=1000, balance_after_ms=0)
@@ -145,6 +151,7 @@ CASES = [
     (everyone, {"fault": "lossy_port", "sick_loss_ppm": 50000}),
     (everyone, {"fault": "slow_disk"}),
     *((backlog, {"sick_mbit": mbit}) for mbit in (5, 3)),
+    (long_backlog, {}),
     (placed_by_hand, {}),
     (relay_dies, {}),
     (relapse, {}),
