@@ -161,7 +161,8 @@ static bool routes_choose(struct peer_table *peers)
             continue;
         links++;
         troubled += peer->monitor.link.is_troubled;
-        monitor->is_sound &= !leat_estimate_is_better((struct leat_estimate){0}, peer->monitor.way,
+        monitor->is_sound &= !peer->monitor.link.is_troubled &&
+                             !leat_estimate_is_better((struct leat_estimate){0}, peer->monitor.way,
                                                       monitor_noise_us(peers));
     }
     return 2 * troubled > links;

@@ -102,18 +102,18 @@ static uint64_t balance_best(const struct node_log *log, uint64_t members)
  * sends slowly, and would have to send each byte only once. */
 static bool balance_gains(const struct node_log *log, unsigned member, struct fitness own)
 {
-    struct fitness other = fitness_of(log, member);
-    if (fitness_is_better(log, other, own) &&
-        leat_estimate_is_better(other.commit, own.commit, monitor_noise_us(log->peers)))
+    struct fitness theirs = fitness_of(log, member);
+    if (fitness_is_better(log, theirs, own) &&
+        leat_estimate_is_better(theirs.commit, own.commit, monitor_noise_us(log->peers)))
         return true;
     uint64_t bit = leat_member_bit(member);
     uint64_t soundest = balance_soundest(log, bit | leat_member_bit(log->env->self));
-    if (!(soundest & bit) || other.rank > own.rank ||
+    if (!(soundest & bit) || theirs.rank > own.rank ||
         (fitness_flags(log, member) & LEAT_FITNESS_DISK_TROUBLES))
         return false;
     /* FT2: a troubled successor must have fewer troubled links, and be no slower. */
-    if (other.commit.is_troubled &&
-        (soundest != bit || fitness_is_better(log, own, other) || !own.commit.is_troubled))
+    if (theirs.commit.is_troubled &&
+        (soundest != bit || fitness_is_better(log, own, theirs) || !own.commit.is_troubled))
         return false;
     return fitness_relieves_host(log, member) || (soundest == bit && fitness_sends_slowly(log));
 }

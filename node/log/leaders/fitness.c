@@ -122,13 +122,20 @@ struct leat_estimate fitness_for_hosts(const struct node_log *log, unsigned memb
     return leat_estimate_add(mean, commit);
 }
 
+/* Each end chooses its own route, and measures only what it sends on a detour. */
+static struct leat_estimate way_between(const struct node_log *log, unsigned member, unsigned host)
+{
+    struct leat_estimate way = monitor_way(log->peers, member, host);
+    way.is_troubled |= monitor_way(log->peers, host, member).is_troubled;
+    return way;
+}
+
 uint64_t fitness_troubled_ways(const struct node_log *log, unsigned member, uint64_t among)
 {
     uint64_t troubled = 0;
     while (among != 0) {
         unsigned other = leat_member_take(&among);
-        if (log->peers->node_ids[other] != 0 &&
-            monitor_way(log->peers, member, other).is_troubled &&
+        if (log->peers->node_ids[other] != 0 && way_between(log, member, other).is_troubled &&
             !leat_estimate_is_never(monitor_way(log->peers, log->env->self, other)))
             troubled |= leat_member_bit(other);
     }
@@ -144,7 +151,8 @@ bool fitness_relieves_host(const struct node_log *log, unsigned member)
         unsigned host = leat_member_take(&left);
         const struct monitor_peer *monitor = &log->peers->all[log->peers->of_member[host]].monitor;
         if (monitor->rerouted_ns == 0 &&
-            leat_estimate_is_better(monitor_way(log->peers, member, host), monitor->way,
+            leat_estimate_is_better(way_between(log, member, host),
+                                    way_between(log, log->env->self, host),
                                     monitor_noise_us(log->peers)))
             return true;
     }

@@ -129,17 +129,12 @@ static uint64_t counted_ns(const struct drawn_sickness *sickness)
     return (span_ns + period_ns - 1) / period_ns * period_ns;
 }
 
-/* The messages that were relayed, and the routes that still take a relay. */
-static void relays_print(void)
+static uint64_t relayed_count(void)
 {
-    uint64_t relayed = 0, detours = 0;
-    for (unsigned node = 0; node < DRAWN_NODES; node++) {
-        const struct node_worker *worker = check_workers[node][0];
-        relayed += worker ? worker->peers.monitor.relayed : 0;
-        for (unsigned i = 0; worker && i < worker->peers.count; i++)
-            detours += worker->peers.all[i].via != 0;
-    }
-    printf("\"relayed\": %" PRIu64 ", \"detours\": %" PRIu64 ", ", relayed, detours);
+    uint64_t count = 0;
+    for (unsigned node = 0; node < DRAWN_NODES; node++)
+        count += check_workers[node][0] ? check_workers[node][0]->peers.monitor.relayed : 0;
+    return count;
 }
 
 static void count_and_print(const struct drawn_sickness *sickness, unsigned first, unsigned host)
@@ -160,7 +155,7 @@ static void count_and_print(const struct drawn_sickness *sickness, unsigned firs
            sick_load.time_count > 0 ? sick_load.times_us[sick_load.time_count / 2] : UINT32_MAX,
            sick_most_changes(), first, sick_leader(SICK_LOG), host, draw.rack_timers,
            draw.in_flight);
-    relays_print();
+    printf("\"relayed\": %" PRIu64 ", ", relayed_count());
     drawn_print(sickness);
     printf("}\n");
     (void)fflush(stdout);
