@@ -81,7 +81,9 @@ def environment(directory):
 
 def arena_folders(directory):
     """The folders in /dev/shm that node 1's configuration names, if it exists."""
-    return {folder for config in Path(directory).rglob("node1.yaml")
+    # Unlike rglob, os.walk passes over a directory that a running node has just deleted.
+    configs = [Path(parent, "node1.yaml") for parent, _, files in os.walk(directory) if "node1.yaml" in files]
+    return {folder for config in configs
             for folder in re.findall(r"/dev/shm/[\w-]+", config.read_text(encoding="utf-8"))}
 
 
