@@ -13,8 +13,9 @@ launch_dep = declare_dependency(include_directories: 'launch',
 top_page = custom_target('top_page', output: 'top_page.c', capture: true,
   input: ['cli/top/embed.py', 'cli/top/page.html', 'cli/top/page.css', 'cli/top/page.js'],
   command: [find_program('python3'), '@INPUT@'])
+subdir('cli/standby')
 # Without DPDK's libraries, which would slow each start.
-leat = executable('leat', 'cli/leat.c',
+leat = executable('leat', 'cli/leat.c', standby_sources, standby_promote_sources,
   'cli/common/errors.c', 'cli/common/leat_arguments.c', 'cli/common/leat_input.c', 'cli/common/leat_options.c',
   'cli/common/leat_quorum.c', 'cli/common/leat_text.c', 'cli/common/leat_view.c', 'cli/common/leat_wait.c',
   'cli/common/request_errors.c', 'cli/common/requests.c', 'cli/common/founding_level.c',

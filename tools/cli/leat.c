@@ -6,6 +6,7 @@
 #include "common/synonyms.h"
 #include "service/commands.h"
 #include "setup/leat_cert.h"
+#include "standby/commands.h"
 #include "topic/leat_topic.h"
 
 #include <poll.h>
@@ -293,7 +294,8 @@ static bool is_group(const char *word)
            strcmp(word, "replica") == 0 || strcmp(word, "cluster") == 0 ||
            strcmp(word, "node") == 0 || strcmp(word, "cert") == 0 || strcmp(word, "config") == 0 ||
            strcmp(word, "topic") == 0 || strcmp(word, "consumer") == 0 ||
-           strcmp(word, "group") == 0 || strcmp(word, "service") == 0;
+           strcmp(word, "group") == 0 || strcmp(word, "service") == 0 ||
+           strcmp(word, "standby") == 0;
 }
 
 /* The lines of the usage that are of "log ..." or "session ...". */
