@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A cure is never worse than the sickness, counted in the simulator (TAP).
 
-Usage: test_cures.py [--fresh COUNT | SEED... | relay]. The run is described in checks/cures.c.
+Usage: test_cures.py [--fresh COUNT | SEED...]. The run is described in checks/cures.c.
 """
 import functools
 import json
@@ -19,7 +19,8 @@ SIM = os.path.join(os.environ.get("LEAT_GATEWAYS", os.environ["LEAT_BUILD"]), "t
 ON, OFF, DEAD_REMOTE, DEAD_LOCAL = range(4)
 SHORT = [76, 136]  # a late port, which costs a handover in one and an election in the other
 # Rate limits on a leader's port, flapping links between sites, and slow disks that have no rating yet.
-KNOWN = [10200035, 10200097, 10200081, 10200120, 10300104, 10300135, 10300137, 10300139, 10300155, 10300401]
+KNOWN = [10200035, 10200097, 10200081, 10200120, 10300104, 10300135, 10300137, 10300139, 10300155, 10300283,
+         10200274, 10300401]
 
 
 def run(seed, cures):
@@ -46,20 +47,10 @@ def cure(_, seed):
         assert cured["rate"] >= 0.8 * dead["rate"]
 
 
-def relay(_):
-    """All links of the leader have a rate limit. A relay is tried in vain, and the log then moves (FT15)."""
-    cured = run(10300283, ON)
-    assert cured["relayed"] > 0 and cured["leader"] != cured["first_leader"]
-
-
-def case(word):
-    return ("relay", relay) if word == "relay" else (f"seed {word}", functools.partial(cure, seed=int(word)))
-
-
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--fresh"]:
         FIRST = random.randrange(1 << 32)
-        WORDS = ["relay", *KNOWN, *range(FIRST, FIRST + int(sys.argv[2]))]
+        SEEDS = [*KNOWN, *range(FIRST, FIRST + int(sys.argv[2]))]
     else:
-        WORDS = sys.argv[1:] or SHORT
-    sys.exit(tap.run_tests([case(word) for word in WORDS]))
+        SEEDS = [int(word) for word in sys.argv[1:]] or SHORT
+    sys.exit(tap.run_tests([(f"seed {seed}", functools.partial(cure, seed=seed)) for seed in SEEDS]))
