@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -450,6 +451,15 @@ static int thread_start(struct node_control *control)
     return rc == 0 ? LEAT_OK : LEAT_ESYSTEM;
 }
 
+/* In doubt it is a drill, whose keeper does no harm. */
+static bool is_drill(const struct leat_config *config)
+{
+    char path[LEAT_CONFIG_TEXT_BYTES + sizeof("/drill")];
+    struct stat file;
+    (void)snprintf(path, sizeof(path), "%s/drill", config->data_dir);
+    return config->data_dir[0] != 0 && (lstat(path, &file) == 0 || errno != ENOENT);
+}
+
 int node_control_start(const struct leat_config *config, const struct leat_uuid *instance,
                        struct node_commands *const *queues, struct node_control **ret_control,
                        char *error, unsigned error_bytes)
@@ -463,6 +473,7 @@ int node_control_start(const struct leat_config *config, const struct leat_uuid 
     control->config = config;
     control->segments.bytes_max = config->segment_cache_bytes;
     control->instance = *instance;
+    control->is_drill = is_drill(config);
     LEAT_ASSERT(config->worker_count >= 1 && config->worker_count <= LEAT_WORKERS_MAX);
     for (uint32_t i = 0; i < config->worker_count; i++)
         control->queues[i] = queues[i];

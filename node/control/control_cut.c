@@ -13,6 +13,8 @@ int control_cut_begin(struct node_control *control, struct control_connection *c
     struct node_command *command = &connection->command;
     if (request->backup_id == 0 || request->pause_ns > LEAT_CUT_PAUSE_NS_MAX)
         return LEAT_EINVAL;
+    if (control->is_drill) /* SB10: its records would pass for the main site's */
+        return LEAT_ECONFIG;
     size_t row_room = request->attempt != 0 ? CUT_ROWS_MAX : 0;
     struct cut_job *job = malloc(sizeof(*job) + row_room * sizeof(job->rows[0]));
     if (!job)

@@ -286,6 +286,14 @@ static bool refuse_place(struct node_control *control, struct control_connection
     return false;
 }
 
+static bool serve_tier(struct node_control *control, struct control_connection *connection,
+                       const struct leat_control_tier *request)
+{
+    if (control->is_drill && request->tier.operation != LEAT_TIER_STATE)
+        return reply_error(control, connection, LEAT_ENOTLEADER, "this node is a drill");
+    return push_command(control, connection, NODE_COMMAND_TIER, &request->head);
+}
+
 static bool serve_checked(struct node_control *control, struct control_connection *connection,
                           const struct leat_control_request *request)
 {
@@ -341,7 +349,7 @@ static bool serve_checked(struct node_control *control, struct control_connectio
         return reply_refusal(control, connection, LEAT_EPERM,
                              "only the node's user or root may do this");
     if (request->kind == LEAT_CONTROL_TIER)
-        return push_command(control, connection, NODE_COMMAND_TIER, request);
+        return serve_tier(control, connection, &connection->request.of_tier);
     if (request->kind == LEAT_CONTROL_CUT) {
         int rc = control_cut_begin(control, connection);
         return rc == LEAT_OK || reply_refusal(control, connection, rc, "");
@@ -414,10 +422,12 @@ static char *add_counters(const struct node_control *control, char *text)
         ",\"control\":{\"connections\":%u,\"attached\":%u,\"accepted\":%" PRIu64
         ",\"refused_full\":%" PRIu64 ",\"refused_user\":%" PRIu64 ",\"refused_requests\":%" PRIu64
         ",\"dropped_slow\":%" PRIu64 ",\"refused_open_files\":%" PRIu64
-        ",\"catalogue_reads\":%" PRIu64 ",\"open_files_limit\":%" PRIu32 "},\"segment_cache\":%s}",
+        ",\"catalogue_reads\":%" PRIu64 ",\"open_files_limit\":%" PRIu32 "},\"segment_cache\":%s"
+        ",\"drill\":%s}",
         open_count, attached, control->accepted, control->refused_full, control->refused_user,
         control->refused_requests, control->dropped_slow, control->refused_open_files,
-        control->catalogue_reads, open_files_budget(control->config).limit, cache);
+        control->catalogue_reads, open_files_budget(control->config).limit, cache,
+        control->is_drill ? "true" : "false");
     char *longer = length > 2 ? realloc(text, length + (size_t)bytes + 1) : NULL;
     if (!longer) {
         free(text);
@@ -553,8 +563,11 @@ bool serve_done(struct node_control *control, struct control_connection *connect
     }
     reply.text = connection->line;
     reply.text_bytes = (uint32_t)strnlen(connection->line, sizeof(connection->line));
-    if (command->kind == NODE_COMMAND_TIER && command->error == LEAT_OK)
+    if (command->kind == NODE_COMMAND_TIER && command->error == LEAT_OK) {
         reply.text_bytes = sizeof(struct leat_tier_state);
+        if (control->is_drill) /* SB10: only the keeper of a leader changes the store */
+            memset(connection->line + offsetof(struct leat_tier_state, leads), 0, sizeof(uint64_t));
+    }
     bool sent = !connection->hung_up && reply_send(control, connection, &reply);
     if (reply.descriptor_count > 0)
         close(reply.descriptors[0]);

@@ -326,6 +326,45 @@ def deletion_after_new_histories(cluster):
     check(store.names() == sorted(name for name, data in rolled_back.items() if data), f"left: {store.names()}")
 
 
+def drill(cluster):
+    """SB10: the keeper has all rights, a trim to sweep, a deleted log and segments to upload."""
+    store, one = FakeStore(), cluster.start()
+    keeper, log, doomed = Keeper(one, store), tiered(one), tiered(one, name="doomed")
+    data, _ = append(one, log, 4), append(one, doomed, 2)
+    for each in log, doomed:
+        dropped(one, each)
+    keeper.stop()
+    check(ask(one, "status")["drill"] is False, "a node without the file is a drill")
+    pathlib.Path(one.data, "drill").touch()
+    restart(one)
+    stored = dict(store.objects)
+    run(one, "log", "trim", log, "--position", MIB)
+    run(one, "log", "rm", doomed, "--yes")
+    data += append(one, log, 2, "drill")
+    keeper = Keeper(one, store, *SOON)
+    check(data.endswith(rest := run(one, "tail", log).stdout) and len(rest) > 4 * MIB, "the stored records")
+    keeper.sweeps(3)
+    check(store.objects == stored and not keeper.metric("tiered_logs"), f"the store has {store.names()}")
+    check(ask(one, "status")["drill"] and b"\ndrill " in run(one, "status").stdout, "the status")
+    refused(one, "backup", pathlib.Path(cluster.dir, "backup"), code=1, saying=["drill"])
+
+
+def notes_of_the_old_site(cluster):
+    """SB14: the old site notes a trim and a deletion, again and again. Those notes would ripen there."""
+    store, one = FakeStore(), cluster.start()
+    keeper, log = Keeper(one, store, *SOON), tiered(one)
+    data = append(one, log, 4)
+    dropped(one, log)
+    segments = store.segments()
+    of_log = next(name for name in store.names() if "/notes/" in name).rsplit(".", 3)[0]
+    for end in 2 * MIB, 2**64 - 1:
+        note = f"{of_log}.{0:016x}.{end:x}.1"
+        store.request("PUT", note, b"")
+        until(lambda: note not in store.names(), f"a sweep to remove {note}")
+    keeper.sweeps(1)
+    check(store.segments() == segments and records(one, log) == data, f"left: {store.names()}")
+
+
 def restart(node):
     """Empties its segment cache."""
     node.restart()
@@ -540,6 +579,8 @@ TESTS = [
     ("a lost or damaged object is uploaded again before its segment is dropped", last_copy, settings(1)),
     ("uploads meet the rules of Object Lock and of Google's store", strict_stores, settings(1)),
     ("a deleted topic leaves no objects after new history ids", deletion_after_new_histories, settings(1)),
+    ("a drill's keeper only reads the store, and its node gives no cut", drill, settings(1)),
+    ("a sweep removes the notes above its log's trim", notes_of_the_old_site, settings(1)),
     ("credentials files are read as people save them", saved_credentials, settings(1)),
     ("a log of ten times its local bytes outlasts its replicas and the store's faults", whole_life,
      {**settings(), "memory": ", segment_cache: 4MiB"}),

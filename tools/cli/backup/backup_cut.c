@@ -85,6 +85,9 @@ static int attempts_fail(struct backup *backup, int rc)
         return cli_fail(cli_exit_for(LEAT_EDEADLINE), LEAT_EDEADLINE,
                         "backup: found no instant at which the catalogue stood still: create or "
                         "move fewer logs meanwhile, or raise --max-pause");
+    if (rc == LEAT_ECONFIG)
+        return cli_fail(CLI_FAILED, rc,
+                        "backup: this node belongs to a drill: back up the main site instead");
     if (rc != LEAT_EVERSION && rc != LEAT_EPERM)
         return cli_fail_error(backup->common, rc);
     cut_release(&backup->cut);

@@ -52,6 +52,9 @@ static void put_node(FILE *out, const cJSON *root)
             cli_json_number(root, "client") ? "  client node" : "",
             cJSON_IsTrue(member(root, "encrypted")) ? "  encrypted" : "",
             cli_json_number(root, "draining") ? "  draining" : "");
+    if (cli_json_number(root, "drill"))
+        fputs("drill  a copy for tests: it gives no backups, and only reads the object store\n",
+              out);
 }
 
 static void put_disk(FILE *out, const cJSON *root)
