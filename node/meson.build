@@ -37,7 +37,7 @@ node_folders = {
         'lifecycle/lifecycle_stand_in.c',
         'lifecycle/log_boot.c', 'lifecycle/log_life.c', 'lifecycle/mirrors.c', 'lifecycle/removed.c',
         'boot.c', 'chores.c', 'commands.c', 'format.c', 'helper.c', 'lane.c', 'node.c', 'pass.c', 'port_config.c', 'preflight.c',
-        'receive.c', 'recover.c', 'port_alone.c', 'rejoin.c', 'report.c', 'sleep.c', 'status.c',
+        'promote.c', 'receive.c', 'recover.c', 'port_alone.c', 'rejoin.c', 'report.c', 'sleep.c', 'status.c',
         'status_leaders.c', 'status_view.c', 'trace.c'],
 }
 inc_node = include_directories('include')

@@ -20,6 +20,7 @@
 #include "base/crc.h"
 #include "logs.h"
 #include "node/node.h"
+#include "storage/adopt.h"
 #include "storage/inspect.h"
 #include "topics.h"
 
@@ -157,6 +158,19 @@ static int order_rename(const struct leat_config *config, const char *from, cons
 
 /* ---- a node's start ---- */
 
+/* SB10: without an order it would call the main site's nodes, and drop its copies. */
+static int check_not_promoted(const struct leat_config *config, struct refusal refusal)
+{
+    char path[RECOVER_PATH_BYTES];
+    snprintf(path, sizeof(path), "%s/" LEAT_PROMOTED_FILE, config->data_dir);
+    if (access(path, F_OK) != 0)
+        return LEAT_OK;
+    return refuse(refusal, LEAT_ECONFIG, "the promotion in %s is not finished: run %s",
+                  config->data_dir,
+                  leat_adoption_is_interrupted(config->data_dir) ? "'leat standby promote' again"
+                                                                 : "'leat recover' first");
+}
+
 int recover_load(const struct leat_config *config, struct recovery_order **ret_order,
                  bool *ret_is_new, char *error, unsigned error_bytes)
 {
@@ -165,7 +179,7 @@ int recover_load(const struct leat_config *config, struct recovery_order **ret_o
     *ret_order = NULL;
     *ret_is_new = access(order_path(config, ".new", path), F_OK) == 0;
     if (!*ret_is_new && access(order_path(config, "", path), F_OK) != 0)
-        return LEAT_OK;
+        return check_not_promoted(config, refusal);
     struct recovery_order *order = malloc(sizeof(*order));
     if (!order)
         return refuse(refusal, LEAT_ENOMEM, "out of memory");

@@ -32,7 +32,8 @@
 struct format {
     const struct leat_format_config *config;
     struct leat_identity identity;
-    uint8_t *buffer; /* HELPER_WRITE_BYTES */
+    struct format_logs *logs; /* NULL: those of a new node */
+    uint8_t *buffer;          /* HELPER_WRITE_BYTES */
     char *error;
     unsigned error_bytes;
 };
@@ -116,8 +117,8 @@ static int format_failed(const struct format *format, const char *path)
                            path);
     if (errno == ENOSPC || errno == EDQUOT)
         return leat_refuse(format->error, format->error_bytes, LEAT_ENOSPACE,
-                           "no space for %s: free some, empty the directory and format again",
-                           path);
+                           "no space for %s: free some, %s again", path,
+                           format->logs ? "and promote" : "empty the directory and format");
     return leat_refuse(format->error, format->error_bytes, LEAT_ESYSTEM, "cannot write %s: %s",
                        path, strerror(errno));
 }
@@ -340,7 +341,8 @@ static int format_votes(struct format *format, const char *path, uint32_t worker
             state->head.version = LEAT_VOTES_VERSION_MEMBERSHIP;
             state->head.vote_count = 1;
             state->votes[0] = (struct leat_vote){0, FORMAT_GENERATION, 0, LEAT_VOTED_NONE};
-            state->replicas[0].name = LEAT_NAME_MIRROR;
+            /* SB9: a recovery knows a promoted node by this name */
+            state->replicas[0].name = format->logs ? LEAT_NAME_FOUNDER : LEAT_NAME_MIRROR;
         }
         votes_encode(slots, state, 0);
         votes_encode(slots + slot_bytes, state, 1);
@@ -366,14 +368,18 @@ static int format_worker(struct format *format, uint32_t worker)
     snprintf(path, sizeof(path), "%s/votes", directory);
     if (rc == LEAT_OK)
         rc = format_votes(format, path, worker);
-    for (unsigned i = 0; i < config->log_count && rc == LEAT_OK; i++) {
+    struct format_logs own = {.records = record, .records_bytes = record_bytes};
+    struct format_logs *logs = format->logs ? format->logs : &own;
+    if (rc == LEAT_OK && logs->make)
+        rc = logs->make(logs, &format->identity, worker, directory);
+    for (unsigned i = 0; i < config->log_count && rc == LEAT_OK && !logs->make; i++) {
         if (format_makes_log(config, i, worker))
             rc = format_log_files(format, directory, &config->logs[i]);
     }
     snprintf(path, sizeof(path), "%s/journal", directory);
     if (rc == LEAT_OK)
-        rc = format_file(format, path, leat_journal_bytes(&format->identity), record, record_bytes,
-                         LEAT_JOURNAL_FILLER);
+        rc = format_file(format, path, leat_journal_bytes(&format->identity), logs->records,
+                         logs->records_bytes, LEAT_JOURNAL_FILLER);
     if (rc == LEAT_OK && leat_path_flush(directory) != LEAT_OK)
         rc = format_failed(format, directory);
     leat_block_free(record);
@@ -416,10 +422,11 @@ static void format_name_node(struct format *format)
     memcpy(format->identity.member_ids, config->member_ids, sizeof(config->member_ids));
 }
 
-int format_write(const struct leat_format_config *config, const struct leat_uuid *disk, char *error,
-                 unsigned error_bytes)
+int format_write(const struct leat_format_config *config, const struct leat_uuid *disk,
+                 struct format_logs *logs, char *error, unsigned error_bytes)
 {
-    struct format format = {.config = config, .error = error, .error_bytes = error_bytes};
+    struct format format = {
+        .config = config, .logs = logs, .error = error, .error_bytes = error_bytes};
     format_name_node(&format);
     format.buffer = leat_block_alloc(HELPER_WRITE_BYTES);
     struct leat_rng random;
@@ -445,9 +452,14 @@ int format_write(const struct leat_format_config *config, const struct leat_uuid
     return rc;
 }
 
-int leat_storage_format(const struct leat_format_config *config, char *error, unsigned error_bytes)
+int format_check(const struct leat_format_config *config, char *error, unsigned error_bytes)
 {
     const struct format format = {.config = config, .error = error, .error_bytes = error_bytes};
-    int rc = format_check_directory(&format);
-    return rc == LEAT_OK ? format_write(config, NULL, error, error_bytes) : rc;
+    return format_check_directory(&format);
+}
+
+int leat_storage_format(const struct leat_format_config *config, char *error, unsigned error_bytes)
+{
+    int rc = format_check(config, error, error_bytes);
+    return rc == LEAT_OK ? format_write(config, NULL, NULL, error, error_bytes) : rc;
 }

@@ -2,6 +2,7 @@
 # The disk's queue is a library of its own: tests and the simulator link a fake in its place.
 inc_storage = include_directories('include')
 storage_sources = files(
+  'adopt.c', 'adopt_read.c',
   'format.c', 'inspect.c', 'join.c', 'life.c', 'peek.c', 'probe.c', 'rejoin.c', 'shared.c', 'start.c',
   'disk/choose.c', 'disk/files.c', 'disk/io.c',
   'write/batch.c', 'write/behind.c', 'write/entry.c', 'write/journal.c', 'write/log.c', 'write/pass.c', 'write/place.c',

@@ -43,7 +43,7 @@ static bool remove_entry(void *context, const char *name)
            (leat_directory_list(path, remove_entry, path) == LEAT_OK && rmdir(path) == 0);
 }
 
-static bool remove_node(const char *directory)
+bool format_remove_node(const char *directory)
 {
     bool is_removed = remove_entry((void *)directory, "identity");
     for (unsigned worker = 0; worker < LEAT_WORKERS_MAX && is_removed; worker++) {
@@ -70,10 +70,10 @@ static int rejoin_locked(const struct leat_format_config *config, const struct l
             error, error_bytes, LEAT_EINVAL,
             "%s holds replicas, so it is not a client node's: delete its file 'rejoin'",
             config->directory);
-    if (!remove_node(config->directory))
+    if (!format_remove_node(config->directory))
         return leat_refuse(error, error_bytes, LEAT_ESYSTEM, "cannot empty %s: %s",
                            config->directory, strerror(errno));
-    return format_write(config, disk, error, error_bytes);
+    return format_write(config, disk, NULL, error, error_bytes);
 }
 
 int leat_join_again(const struct leat_format_config *config, const struct leat_uuid *disk,

@@ -61,7 +61,7 @@ leat = executable('leat', 'cli/leat.c', standby_sources, standby_promote_sources
   'cli/doctor/doctor_findings.c', 'cli/doctor/doctor_host.c', 'cli/doctor/doctor_links.c',
   'cli/doctor/doctor_pace.c', 'cli/doctor/doctor_peers.c', 'cli/doctor/doctor_store.c',
   'cli/doctor/doctor_link_test.c', 'cli/doctor/doctor_system.c', 'cli/doctor/leat_doctor.c',
-  'cli/doctor/doctor_interrupts.c', 'cli/doctor/doctor_latency.c',
+  'cli/doctor/doctor_standby.c', 'cli/doctor/doctor_interrupts.c', 'cli/doctor/doctor_latency.c',
   c_args: version_args + whole_objects,
   include_directories: [include_directories('cli'), inc_service_private, inc_service, inc_leat, inc_base, inc_client, inc_dataplane, inc_node, inc_storage],
   link_with: [node_libs, dataplane_host_lib, dataplane_pure_lib, replication_lib],

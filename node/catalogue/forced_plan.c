@@ -19,6 +19,7 @@ struct planning {
     struct recovery_order *order;
     char *why;
     unsigned why_bytes;
+    bool is_promotion; /* of a standby (docs/internals/promotion.md) */
 };
 
 __attribute__((format(printf, 2, 3))) static int refuse(const struct planning *plan,
@@ -98,6 +99,12 @@ static bool copy_is_newer(const struct recovery_copy *copy, const struct recover
     return term > other || (term == other && copy->end_pos > than->end_pos);
 }
 
+static bool copy_equals(const struct recovery_copy *copy, const struct recovery_copy *best)
+{
+    return !copy->damaged && copy->end_pos == best->end_pos &&
+           copy_term_at(copy, copy->end_pos - 1) == copy_term_at(best, best->end_pos - 1);
+}
+
 /* MB13: the newest of the copies that hold the highest commit. NULL: no copy survives. */
 static const struct recovery_report *best_report(const struct planning *plan, uint32_t log_id)
 {
@@ -120,6 +127,17 @@ static const struct recovery_report *best_report(const struct planning *plan, ui
 
 /* ---- nodes ---- */
 
+/* Only a promotion gives a founder's name in log 0 to a node that is none (storage/format.c). */
+static bool is_promoted(const struct recovery_report *report)
+{
+    const struct recovery_copy *copy = copy_of(report, 0);
+    for (uint32_t i = 0; i < report->founder_count; i++) {
+        if (report->founders[i] == report->node.node_id)
+            return false;
+    }
+    return copy && copy->name == LEAT_NAME_FOUNDER;
+}
+
 static bool is_retired(const struct planning *plan, uint32_t node_id)
 {
     const struct node_catalogue *catalogue = &plan->source->catalogue;
@@ -133,6 +151,8 @@ static int check_node(const struct planning *plan, uint32_t node_id)
     if (node_id == 0 || is_retired(plan, node_id) || recovery_bans(plan->order, node_id) ||
         recovery_has_survivor(plan->order, node_id) || recovery_client_disk(plan->order, node_id))
         return LEAT_OK;
+    if (plan->is_promotion)
+        return refuse(plan, "node %" PRIu32 " belongs to the old site: add it to --lost", node_id);
     return refuse(plan, "node %" PRIu32 " has no report: give its report, or add it to --lost",
                   node_id);
 }
@@ -159,6 +179,10 @@ static int check_survivor(const struct planning *plan, const struct recovery_rep
     int row = catalogue_node(catalogue, node_id);
     if (recovery_bans(plan->order, node_id))
         return refuse(plan, "node %" PRIu32 " is in --lost, but it has a report", node_id);
+    if (plan->is_promotion && !is_promoted(report))
+        return refuse(plan,
+                      "node %" PRIu32 " was not promoted with the others: leave its report out",
+                      node_id);
     if (is_retired(plan, node_id))
         return refuse(plan, "node %" PRIu32 " was removed from the cluster: leave its report out",
                       node_id);
@@ -199,7 +223,8 @@ static int plan_nodes(const struct planning *plan)
     if (rows > LEAT_NODES_MAX)
         return refuse(plan, "the survivors and the recovered node table have more than %u nodes",
                       LEAT_NODES_MAX);
-    plan_client_nodes(plan);
+    if (!plan->is_promotion) /* SB10: the old site's client nodes are banned too */
+        plan_client_nodes(plan);
     int rc = LEAT_OK;
     for (uint32_t i = 0; i < plan->count && rc == LEAT_OK; i++)
         rc = check_survivor(plan, plan->reports[i]);
@@ -266,7 +291,8 @@ static void add_voter(const struct planning *plan, struct recovery_log *log, uin
         (struct leat_replica){node_id, plan->order->version};
 }
 
-/* The chosen copy and the surviving voters of its configuration. */
+/* The chosen copy and the surviving voters of its configuration. SB9: no promoted node is among
+ * those, so the ones whose copies are as new vote instead. */
 static void plan_surviving_log(const struct planning *plan, const struct recovery_report *chosen,
                                struct recovery_log *log)
 {
@@ -284,7 +310,9 @@ static void plan_surviving_log(const struct planning *plan, const struct recover
         const struct recovery_report *report = plan->reports[i];
         const struct recovery_copy *copy = copy_of(report, log->row.log_id);
         bool votes = copy && !copy->diverged && others + 1 < log->factor &&
-                     config_has_voter(&best->config, best->config.voters, report->node.node_id);
+                     (plan->is_promotion ? copy_equals(copy, best)
+                                         : config_has_voter(&best->config, best->config.voters,
+                                                            report->node.node_id));
         if (report != chosen && !votes)
             continue;
         others += report != chosen;
@@ -390,12 +418,14 @@ int recovery_plan(const struct recovery_report *const *reports, uint32_t report_
                   const uint32_t *lost, uint32_t lost_count, struct recovery_order *ret_order,
                   char *why, unsigned why_bytes)
 {
-    struct planning plan = {reports, report_count, NULL, ret_order, why, why_bytes};
+    struct planning plan = {reports, report_count, NULL, ret_order, why, why_bytes, false};
     memset(ret_order, 0, sizeof(*ret_order));
     ret_order->lost_count = lost_count;
     memcpy(ret_order->lost, lost, lost_count * sizeof(*lost));
-    for (uint32_t i = 0; i < report_count; i++)
+    for (uint32_t i = 0; i < report_count; i++) {
         ret_order->reports_crc = ret_order->reports_crc * 31 + reports[i]->file.crc;
+        plan.is_promotion |= is_promoted(reports[i]);
+    }
     plan.source = best_report(&plan, 0);
     if (!plan.source)
         return refuse(&plan, "no survivor has a usable copy of log 0");

@@ -165,9 +165,42 @@ static void a_mirror_is_no_surviving_voter(void **state)
     assert_int_equal(order.logs[1].outcome, RECOVERY_PARTIAL);
 }
 
+static void sb9_promoted_nodes_with_the_newest_cut_vote(void **state)
+{
+    (void)state;
+    reports[0].node.node_id = 101;
+    reports[1].node.node_id = 102;
+    reports[0].copies[1].end_pos = reports[0].copies[1].commit_d = 500;
+    assert_int_equal(plan(3), LEAT_EINVAL);
+    const uint32_t lost[] = {1, 2, 3, 4, 5};
+    const struct recovery_report *const all[] = {&reports[0], &reports[1]};
+    assert_int_equal(recovery_plan(all, 2, lost, 5, &order, why, sizeof(why)), LEAT_OK);
+    assert_int_equal(order.logs[0].config.count, 2);
+    assert_int_equal(order.logs[1].config.count, 1);
+    assert_int_equal(order.logs[1].chosen_id, 102);
+}
+
+static void sb9_an_equal_mirror_gets_no_vote_in_another_recovery(void **state)
+{
+    (void)state;
+    reports[1].node.node_id = 9;
+    reports[1].copies[0].name = reports[1].copies[1].name = LEAT_NAME_MIRROR;
+    const uint32_t lost[] = {2, 3, 4, 5};
+    const struct recovery_report *const all[] = {&reports[0], &reports[1]};
+    assert_int_equal(recovery_plan(all, 2, lost, 4, &order, why, sizeof(why)), LEAT_OK);
+    assert_int_equal(order.logs[0].config.count, 1);
+    assert_int_equal(order.logs[1].config.count, 1);
+
+    reports[1].copies[0].name = LEAT_NAME_FOUNDER; /* SB10 */
+    assert_int_equal(recovery_plan(all, 2, lost, 4, &order, why, sizeof(why)), LEAT_EINVAL);
+    assert_non_null(strstr(why, "node 1 was not promoted"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(sb9_promoted_nodes_with_the_newest_cut_vote, set_up),
+        cmocka_unit_test_setup(sb9_an_equal_mirror_gets_no_vote_in_another_recovery, set_up),
         cmocka_unit_test_setup(a_mirror_is_no_surviving_voter, set_up),
         cmocka_unit_test_setup(the_longest_copy_wins_although_it_knows_a_lower_commit, set_up),
         cmocka_unit_test_setup(a_later_branch_without_the_highest_commit_loses, set_up),

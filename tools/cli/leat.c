@@ -114,6 +114,7 @@ static const char usage[] =
     "  doctor         check this host for a node\n"
     "  format         create a node's data directory\n"
     "  recover        bring a cluster back after the loss of a majority\n"
+    "  standby promote  make a node of a standby's cut, after a disaster or for a drill\n"
     "  inspect        show what a stopped node's data directory holds\n"
     "  verify         check every frame of a stopped node's data directory\n"
     "  replica export   print a log's records from a stopped node's data directory\n"
@@ -218,6 +219,7 @@ static const struct command {
     {"backup", cli_backup},
     {"restore", cli_restore},
     {"recover", cli_recover},
+    {"standby promote", cli_standby_promote},
     {"inspect", cli_inspect},
     {"verify", cli_verify},
     {"replica export", cli_replica_export},

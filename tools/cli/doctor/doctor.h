@@ -11,6 +11,7 @@
  *   doctor_interrupts.c  the cores that the data disk interrupts
  *   doctor_disk.c   file systems, write cache, flush time
  *   doctor_at_rest.c  encryption of the data directory and swap
+ *   doctor_standby.c  a standby's directory that is left after its promotion
  *   doctor_peers.c  reachability and path MTU
  *   doctor_link_test.c  --link: MTU, loss, round trip and rate to another host
  *
@@ -75,6 +76,7 @@ void doctor_pace(struct doctor *doctor);
 void doctor_disk(struct doctor *doctor);
 void doctor_at_rest(struct doctor *doctor, const char *data_path);
 void doctor_store(struct doctor *doctor);
+void doctor_standby(struct doctor *doctor);
 void doctor_links(struct doctor *doctor);
 void doctor_peers(struct doctor *doctor);
 

@@ -103,6 +103,7 @@ static void check_all(struct doctor *doctor, const char *path)
         doctor_peers(doctor);
         doctor_links(doctor);
         doctor_store(doctor);
+        doctor_standby(doctor);
     }
 }
 

@@ -2,4 +2,4 @@
 standby_pure_sources = files('cut.c')
 standby_sources = standby_pure_sources + files('directory.c')
 
-standby_promote_sources = []
+standby_promote_sources = files('promote.c', 'promote_cut.c', 'promote_drill.c', 'promote_probe.c')

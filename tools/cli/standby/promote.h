@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat standby promote (docs/internals/promotion.md).
+ *
+ *   promote.c        the command
+ *   promote_cut.c    gives the stored cut to node/promote.h
+ *   promote_probe.c  does a server of the main site answer?
+ *   promote_drill.c  a drill's directory and configuration
+ *
+ * A function that fails leaves one line in `error`, which has STANDBY_ERROR_BYTES, or in the
+ * directory's. Tests: tests/system/standby/test_promote.py.
+ */
+#ifndef LEAT_TOOLS_STANDBY_PROMOTE_H
+#define LEAT_TOOLS_STANDBY_PROMOTE_H
+
+#include "node/promote.h"
+#include "standby/directory.h"
+
+/* SB13: could the node of `config` be promoted from this cut? Changes nothing. Call standby_pin()
+ * before the cut is loaded. */
+int promote_check(const struct leat_config *config, struct standby_directory *directory,
+                  const struct standby_cut *cut);
+
+/* Makes the node's data directory. */
+int promote_write(const struct leat_config *config, struct standby_directory *directory,
+                  const struct standby_cut *cut, bool is_drill, struct leat_old_nodes *ret_old);
+
+/* SB10. `servers` is a list as --from takes it. LEAT_EINUSE: one accepts a connection. */
+int promote_probe(const char *servers, uint64_t timeout_ns, char *error);
+
+/* Writes PATH/leat.yaml, and replaces `config` with it. */
+int promote_configure_drill(struct leat_config *config, const char *path,
+                            struct standby_directory *directory);
+
+#endif
