@@ -313,6 +313,17 @@ enum leat_tls_state leat_tls_read(struct leat_tls *tls, void *bytes, uint32_t le
                                                                              : tls_fail(tls);
 }
 
+enum leat_tls_state leat_tls_read_some(struct leat_tls *tls, void *bytes, uint32_t max_bytes,
+                                       uint32_t *ret_bytes)
+{
+    ERR_clear_error();
+    int count = SSL_read(tls->ssl, bytes, (int)max_bytes);
+    if (count <= 0 && SSL_get_error(tls->ssl, count) != SSL_ERROR_WANT_READ)
+        return tls_fail(tls);
+    *ret_bytes = count > 0 ? (uint32_t)count : 0;
+    return LEAT_TLS_DONE;
+}
+
 bool leat_tls_export(struct leat_tls *tls, const void *context, uint32_t context_bytes,
                      uint8_t *secret, uint32_t secret_bytes)
 {

@@ -65,8 +65,7 @@ static int rows_read(struct client_cut *cut, const struct client_reply *reply)
     return LEAT_OK;
 }
 
-/* Reads a catalogue that includes log 0 up to *ret_position at least. */
-static int catalogue_read(struct client_cut *cut, uint64_t *ret_position)
+int cut_catalogue_end(const struct client_cut *cut, uint64_t *ret_position)
 {
     struct client_reply reply;
     struct leat_control_request request = client_request(LEAT_CONTROL_TAIL, 0);
@@ -76,7 +75,7 @@ static int catalogue_read(struct client_cut *cut, uint64_t *ret_position)
         return rc == LEAT_EACCESS ? LEAT_EPERM : rc;
     client_reply_close(&reply);
     *ret_position = reply.head.position;
-    return client_catalogue_read(cut->socket, cut->catalogue);
+    return LEAT_OK;
 }
 
 int cut_take(struct client_cut *cut, uint32_t pause_ns)
@@ -87,7 +86,9 @@ int cut_take(struct client_cut *cut, uint32_t pause_ns)
     logs_free(cut);
     int rc = leat_uuid_random(&random);
     if (rc == LEAT_OK)
-        rc = catalogue_read(cut, &catalogue_pos);
+        rc = cut_catalogue_end(cut, &catalogue_pos);
+    if (rc == LEAT_OK) /* it includes log 0 up to there at least */
+        rc = client_catalogue_read(cut->socket, cut->catalogue);
     if (rc != LEAT_OK)
         return rc;
     if (cut->backup_id == 0)
@@ -156,4 +157,39 @@ int cut_await(const struct client_cut *cut, struct leat_client *client, const st
     }
     leat_reader_close(reader);
     return reached_pos >= log->row.end_pos ? LEAT_OK : rc == LEAT_EAGAIN ? LEAT_EDEADLINE : rc;
+}
+
+/* ---- reading bytes, for a standby ---- */
+
+int cut_bytes_open(struct leat_client *client, uint32_t log, struct leat_log_shape *ret_shape,
+                   struct leat_reader **ret_reader)
+{
+    struct leat_reader *reader = NULL;
+    int rc = reader_open_held(client, log, LEAT_FROM_START, 0, LEAT_ACK_DURABLE,
+                              READER_STORE_PATIENT, &(uint64_t){UINT64_MAX}, &reader);
+    if (rc != LEAT_OK)
+        return rc;
+    *ret_shape = reader->shape;
+    *ret_reader = reader;
+    return LEAT_OK;
+}
+
+int cut_bytes_read(struct leat_reader *reader, uint64_t position, size_t length_bytes, void *to)
+{
+    int rc = reader_map(reader);
+    if (rc == LEAT_OK)
+        rc = reader_commit(reader) < position + length_bytes
+                 ? LEAT_EAGAIN
+                 : reader_copy(reader, position, length_bytes, to);
+    /* Behind that end, the active segment's file may have a deposed leader's frames. */
+    if (rc == LEAT_OK && reader->file_pos == position &&
+        position + length_bytes > reader->segment_end)
+        memset((char *)to + (reader->segment_end - position), 0,
+               position + length_bytes - reader->segment_end);
+    return reader_is_for_later(rc) ? LEAT_EAGAIN : rc;
+}
+
+void cut_bytes_doubt(struct leat_reader *reader)
+{
+    (void)reader_tell_damage(reader);
 }

@@ -64,6 +64,14 @@ foreach name, bound : {'bookmarks': 900, 'caches': 400, 'client_nodes': 600, 'ti
       suite: ['system', 'unsanitized'] + (stage == 'slow' ? ['slow'] + more_suites.get(name, []) : []))
   endforeach
 endforeach
+foreach name : ['follow', 'serve']
+  foreach stage : ['short', 'slow']
+    test('system standby ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('standby/test_' + name + '.py'),
+      depends: system_depends, protocol: 'tap', timeout: 400, priority: 5,
+      env: {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': stage},
+      suite: ['system', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+  endforeach
+endforeach
 test('system cost', python, args: script_of['cost'], depends: system_depends, protocol: 'tap', timeout: 200,
   env: {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_IDLE': 'yield'},
   is_parallel: false, suite: ['system', 'unsanitized', 'slow', 'quiet'])

@@ -31,12 +31,12 @@ _leat() {
   command=${COMP_WORDS[at]-} place=$((at + 1))
   if [ "$COMP_CWORD" -eq "$at" ]; then
     mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence lock txn log topic consumer group service node top health status session counters transfer
-      amnesia damage backup restore cert config doctor format recover inspect verify replica cluster help version --help --version --socket --config --json' -- "$word")
+      amnesia damage backup restore standby cert config doctor format recover inspect verify replica cluster help version --help --version --socket --config --json' -- "$word")
     return
   fi
   if [ "$command" = log ] || [ "$command" = session ] || [ "$command" = replica ] || [ "$command" = cluster ] ||
     [ "$command" = node ] || [ "$command" = cert ] || [ "$command" = config ] || [ "$command" = topic ] || [ "$command" = consumer ] ||
-    [ "$command" = group ] || [ "$command" = service ]; then
+    [ "$command" = group ] || [ "$command" = service ] || [ "$command" = standby ]; then
     if [ "$COMP_CWORD" -eq "$place" ]; then
       local words='ls close'
       [ "$command" = session ] || words='create ls info configure allow trim move new-history rm'
@@ -46,6 +46,7 @@ _leat() {
       [ "$command" != group ] || words='ls reset rm'
       [ "$command" != service ] || words='create ls info call query events history sessions close configure allow snapshot discard skip upgrade resume replay rm'
       [ "$command" != consumer ] || words='ls rm'
+      [ "$command" != standby ] || words='serve follow status promote'
       [ "$command" != config ] || words=init
       [ "$command" != cert ] || words='init issue ls revoke'
       [ "$command" != node ] || words='ls add replace remove cancel wait drain prefer upgrade'
@@ -131,6 +132,10 @@ _leat() {
     doctor) options='--config --link --seconds --timeout' common='--json --help' ;;
     backup) options='--log --topic --database --service --verify --key-file --max-pause' ;;
     restore) options='--log --topic --database --service --run --until --replicas --arena --no-retention --key-file' ;;
+    'standby serve') options='--config --listen --allow --pause --max-pause --metrics' common='--json --help' ;;
+    'standby follow') options='--config --from --dir --interval --listen --allow --metrics' common='--json --help' ;;
+    'standby status') options='--config --dir --wait --timeout' common='--json --help' ;;
+    'standby promote') options='--config --main-is-off --drill --dir' common='--json --help' ;;
     recover) options='--config --lost --report --dry-run --yes' common='--json --help' ;;
     inspect) options='--identity --logs --votes --journal --segments --frames' common='--json --help' ;;
     'replica export') options='--from --length-prefix' common=--help ;;
@@ -145,7 +150,7 @@ _leat() {
     --ack | --level) mapfile -t COMPREPLY < <(compgen -W 'durable replicated' -- "$word"); return ;;
     --replicas) mapfile -t COMPREPLY < <(compgen -W '1 3 5 7' -- "$word"); return ;;
     --to | --rack | --id | --join) return ;;
-    --from) [ "$command" != 'log move' ] || return
+    --from) [[ $command != 'log move' && $command != 'standby follow' ]] || return
       mapfile -t COMPREPLY < <(compgen -W 'start end today yesterday -10m -1h' -- "$word"); return ;;
     --net) mapfile -t COMPREPLY < <(compgen -W 'memif udp' -- "$word"); return ;;
     --nodes) mapfile -t COMPREPLY < <(compgen -W '1 3 5 7' -- "$word"); return ;;

@@ -114,6 +114,9 @@ static const char usage[] =
     "  doctor         check this host for a node\n"
     "  format         create a node's data directory\n"
     "  recover        bring a cluster back after the loss of a majority\n"
+    "  standby serve  let a standby site copy this cluster\n"
+    "  standby follow keep a copy of the main site on this host\n"
+    "  standby status show that copy's age and offsets, and what delays it\n"
     "  standby promote  make a node of a standby's cut, after a disaster or for a drill\n"
     "  inspect        show what a stopped node's data directory holds\n"
     "  verify         check every frame of a stopped node's data directory\n"
@@ -219,6 +222,9 @@ static const struct command {
     {"backup", cli_backup},
     {"restore", cli_restore},
     {"recover", cli_recover},
+    {"standby serve", cli_standby_serve},
+    {"standby follow", cli_standby_follow},
+    {"standby status", cli_standby_status},
     {"standby promote", cli_standby_promote},
     {"inspect", cli_inspect},
     {"verify", cli_verify},

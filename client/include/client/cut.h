@@ -35,6 +35,8 @@ struct client_cut {
  * LEAT_EAGAIN: that is so for the catalogue, or it has changed. LEAT_EVERSION: a running node is
  * too old. Also LEAT_EPERM, and the errors of leat_logs_sync. */
 int cut_take(struct client_cut *cut, uint32_t pause_ns);
+/* Where log 0 ends now, confirmed by a quorum. */
+int cut_catalogue_end(const struct client_cut *cut, uint64_t *ret_position);
 /* NULL: the catalogue does not have it. */
 struct cut_log *cut_find(const struct client_cut *cut, uint32_t log_id);
 /* Replaces and renews the hold. If that fails, a reader may get LEAT_ETRIMMED. */
@@ -50,6 +52,16 @@ int cut_await(const struct client_cut *cut, struct leat_client *client, const st
  * broken: the reader never skips. */
 int cut_reader_open(struct leat_client *client, uint32_t log, uint64_t first_pos,
                     enum leat_from from, uint64_t value, struct leat_reader **ret_reader);
+
+/* A reader of a log's durable bytes as they are, also of those that a hold keeps. It serves only
+ * the two functions below, and leat_reader_close(). The caller verifies the frames. */
+int cut_bytes_open(struct leat_client *client, uint32_t log, struct leat_log_shape *ret_shape,
+                   struct leat_reader **ret_reader);
+/* Within one segment. LEAT_EAGAIN: the node does not have them yet. Bytes behind the first frame
+ * may be wrong although the log is whole: read again from there. */
+int cut_bytes_read(struct leat_reader *reader, uint64_t position, size_t length_bytes, void *to);
+/* The last read gave a bad frame. The node verifies that segment, and repairs it. */
+void cut_bytes_doubt(struct leat_reader *reader);
 
 /* ---- completions.c: transactions that are undecided at the cut (BK6) ---- */
 

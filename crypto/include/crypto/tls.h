@@ -58,6 +58,9 @@ const char *leat_tls_reason(const struct leat_tls *tls);
 bool leat_tls_write(struct leat_tls *tls, const void *bytes, uint32_t length_bytes);
 /* Reads exactly so many bytes of application data. Returns LEAT_TLS_DONE, or why not. */
 enum leat_tls_state leat_tls_read(struct leat_tls *tls, void *bytes, uint32_t length_bytes);
+/* Reads what has arrived, which may be nothing. Returns LEAT_TLS_DONE, or why not. */
+enum leat_tls_state leat_tls_read_some(struct leat_tls *tls, void *bytes, uint32_t max_bytes,
+                                       uint32_t *ret_bytes);
 /* The exporter of RFC 8446, section 7.5, with the label "EXPORTER-leat". */
 bool leat_tls_export(struct leat_tls *tls, const void *context, uint32_t context_bytes,
                      uint8_t *secret, uint32_t secret_bytes);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Checks and searches a standby's cut. Pure; any thread. Tests: tests/fuzz/fuzz_standby.c.
+ * Checks and searches a standby's cut. Pure; any thread. Tests: tests/fuzz/standby.c.
  */
 #include <string.h>
 

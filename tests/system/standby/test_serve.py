@@ -1,0 +1,229 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""leat standby serve, and whom a follower trusts. A test's name begins with the rule that it needs."""
+import contextlib
+import glob
+import os
+import shutil
+import struct
+import subprocess
+import sys
+import time
+
+import folders  # noqa: F401
+from cluster import LEAT, check, run_tests
+from control_relay import ATTEMPT_AT, Relay
+from members import MIB, ask, create, next_address, run, settings, until
+from sites import DONE, END, RANGE, READ, TAKE, Gate, Host, Link, Server, found, issue, security
+from test_backup import append, append_mib
+from test_backup_cut import has_first_segment, overtake
+from test_follow import flip
+from test_owners import same
+
+
+class Watch(Relay):
+    """Notes each request about a cut: its time, and its pause in ms, or None if it only changes the hold."""
+
+    def __init__(self, node, delay=0.0):
+        super().__init__(node)
+        self.requests, self.delay = [], delay
+
+    def cut_request(self, packet):
+        attempt, pause_ns = struct.unpack_from("<II", packet, ATTEMPT_AT)
+        self.requests.append((time.monotonic(), pause_ns // 1000000 if attempt else None))
+        time.sleep(self.delay * bool(attempt))  # as a slow network would
+        return packet
+
+    def attempts(self):
+        return [request for request in self.requests if request[1]]
+
+
+def held(node, link, name):
+    log = create(node, name)
+    link.take()
+    overtake(node, log)
+    check(has_first_segment(node, log), "the hold")
+    return log
+
+
+def holds_end(cluster):
+    node = found(cluster)
+    server = Server(node)
+    link = Link(cluster.dir, 101, server)
+    log = held(node, link, "done")
+    check(link.ask(READ, RANGE.pack(log, 2, MIB, 0))[0] != END and link.receive() == (END, bytes(8)), "a held segment")
+    link.send(DONE, bytes(8))
+    until(lambda: not has_first_segment(node, log), "the round's end to end the hold", 20)
+    log = held(node, link, "closed")
+    link.close()
+    until(lambda: not has_first_segment(node, log), "the link's end to end the hold", 20)
+    with contextlib.closing(Link(cluster.dir, 101, server)) as link:
+        log = held(node, link, "stopped")
+        server.stop()
+    until(lambda: not has_first_segment(node, log), "the server's end to end the hold", 20)
+
+
+def holds_expire(cluster):
+    node = found(cluster)
+    with contextlib.closing(Link(cluster.dir, 101, Server(node))) as link:
+        log = held(node, link, "slow")
+
+        def reads_on():
+            link.ask(READ, RANGE.pack(1, 2, 512, 0))
+            time.sleep(1)
+            return not has_first_segment(node, log)
+        until(reads_on, "the hold of a round that does not end to expire", 75)
+
+
+def pauses(cluster):
+    one = found(cluster)
+    create(one, "far", on=[3])
+    cluster.nodes[2].kill()
+    with (watch := Watch(one)).front() as front:
+        server = Server(one, "--socket", front.socket, "--max-pause", "40ms")
+        host = Host(cluster).follow(server)
+        until(lambda: len(watch.attempts()) >= 12, "twelve attempts")
+        host.stop()
+        server.stop()
+    attempts = watch.attempts()
+    same((attempts[0][1], {pause for _, pause in attempts}), (5, {5, 40}))
+    long = sum(pause == 40 for _, pause in attempts)
+    check(long <= 1 + (attempts[-1][0] - attempts[0][0]) / 10, f"too many long pauses: {attempts}")
+
+
+def rests(cluster):
+    """Two followers ask as fast as they can, and never end their rounds."""
+    node = found(cluster)
+    with (watch := Watch(node, delay=0.05)).front() as front:
+        server = Server(node, "--socket", front.socket, "--pause", "200ms")
+        links = [Link(cluster.dir, node_id, server) for node_id in (101, 102)]
+        for link in links * 2:
+            link.ask(TAKE)
+        for link in links:
+            link.close()
+        server.stop()
+    times = [when for when, _ in watch.attempts()]
+    check(len(times) >= 4 and all(b - a >= 5 * watch.delay for a, b in zip(times, times[1:])), f"attempts at {times}")
+    kinds = [pause for _, pause in watch.requests]
+    check(all(a is None for a, b in zip(kinds, kinds[1:]) if b), f"one hold runs into the next: {kinds}")
+
+
+def refused_followers(cluster):
+    node = found(cluster)
+    server = Server(node, allow="101:5")
+    foreign, old = os.path.join(cluster.dir, "foreign"), os.path.join(cluster.dir, "old")
+    issue(foreign, cluster.uuid, 101)
+    with open(f"{foreign}/ca.crt", "ab") as ours, open(f"{cluster.dir}/ca.crt", "rb") as theirs:
+        ours.write(theirs.read())
+    os.mkdir(old)
+    for name in "ca.crt", "ca.key":
+        shutil.copy(f"{cluster.dir}/{name}", old)
+    issue(old, cluster.uuid, 101, serial=4)
+    for node_id, folder, text in (102, None, "add node 102 to its --allow"), (101, foreign, "unknown ca"), (101, old, "revoked"):
+        host = Host(cluster, node_id, folder).follow(server)
+        host.is_delayed(text)
+        host.stop()
+    check("node 102 is not in --allow" in server.log.read_text(), "the server's line")
+    for suffix in "crt", "key":
+        shutil.copy(f"{cluster.dir}/node102.{suffix}", f"{foreign}/node101.{suffix}")
+    with contextlib.suppress(OSError):
+        Link(foreign, 101, server)
+        check(False, "node 102 passes for node 101")
+    same(server.metric("server_attempts_total"), 0)
+    host.follow(server).is_delayed("revoked")
+    issue(old, cluster.uuid, 101, serial=6)  # needs no restart
+    host.catch_up()
+
+
+def refused_servers(cluster):
+    node = found(cluster)
+    gate, old, foreign = Gate(Server(node)), os.path.join(cluster.dir, "old"), os.path.join(cluster.dir, "foreign")
+    os.mkdir(old)
+    for name in "ca.crt", "ca.key":
+        shutil.copy(f"{cluster.dir}/{name}", old)
+    issue(old, cluster.uuid, 1, 2, serial=2)
+    issue(foreign, cluster.uuid, 1)
+    gate.shown = old, 1
+    host = Host(cluster).follow(gate)
+    host.catch_up()
+    run(node, "node", "cancel", ask(node, "node", "add", next_address(node))["node"])
+    run(node, "cert", "revoke", 1, "--serial", 2)
+    host.is_delayed("its certificate is revoked")
+    before = host.stored()
+    gate.shown = old, 2
+    host.is_delayed("node 2, which the cluster has removed")
+    gate.shown = foreign, 1
+    host.is_delayed("not signed by a CA")
+    same(host.stored(), before)
+    gate.shown = cluster.dir, 1
+    host.catch_up()
+
+
+def own_replicas(cluster):
+    one = found(cluster)
+    logs = {node: create(one, f"on{node.id}", on=[node.id]) for node in cluster.nodes}
+    for node, log in logs.items():
+        append(node, log, ["only here"])
+    until(lambda: all((node.state(log) is None) != (node is holder) for node in cluster.nodes for holder, log in logs.items()),
+          "each log to be on one node")
+    servers = [Server(node) for node in cluster.nodes]
+    host = Host(cluster).follow(*servers[:2])
+    host.is_delayed("no server has a replica of log 'on3': run leat standby serve beside node 3")
+    host.stop()
+    same([row["next_offset"] for row in host.follow(*servers).catch_up().values()], [0, 0, 1, 1, 1])
+    same(sum(server.metric("server_read_failures_total") for server in servers), 0)
+    with contextlib.closing(Link(cluster.dir, 102, servers[0])) as link:
+        check(b"node 1 has no replica" in link.ask(READ, RANGE.pack(logs[cluster.nodes[1]], 0, 512, 0))[1], "the refusal")
+    same([node.id for node in cluster.nodes for holder, log in logs.items() if node is not holder and node.state(log)], [])
+
+
+def failing_nodes(cluster):
+    """The first server's replica is damaged. Later its node dies, and starts again."""
+    one, two = found(cluster), cluster.nodes[1]
+    append_mib(one, "default", 6)
+    cluster.level()
+    flip(glob.glob(f"{one.data}/w*/log-1.*/{MIB:016x}.segment")[0], 300000)
+    host = Host(cluster).follow(Server(one), Server(two))
+    count = host.catch_up()["default"]["next_offset"]
+    for lost, left in (one, two), (two, one):
+        lost.kill()
+        append(left, "default", ["more"])
+        same(host.catch_up()["default"]["next_offset"], count := count + 1)
+        lost.start()
+        cluster.level()
+
+
+def bad_input(cluster):
+    issue(cluster.dir, cluster.uuid, 101)
+    host = Host(cluster)
+    plain = host.config.with_name("plain.yaml")
+    plain.write_text(host.config.read_text().replace(security(cluster.dir, 101), ""))
+    for words, code, text in (
+            (f"serve --config {plain} --allow 102", 2, "needs TLS"),
+            (f"follow --config {plain} --from {host.address}", 2, "needs TLS"),
+            ("serve", 2, "--allow is missing"), ("serve --allow 101", 2, "--config is missing"),
+            ("serve --allow 101:x", 2, "--allow has '101:x'"), ("serve --allow 101,101", 2, "different node ids"),
+            ("serve --allow 101 --listen 7500", 2, "--listen is '7500'"), ("serve --pause 3s", 2, "1ms to 2s"),
+            ("serve --pause 50ms --max-pause 10ms", 2, "--max-pause is"), ("follow", 2, "--from is missing"),
+            ("follow --from a,,b", 2, "--from has ''"), ("follow --from a:0", 2, "--from has 'a:0'"),
+            ("follow --from a --interval 0", 2, "10ms to 1m"), ("follow --from a --allow 102", 2, "needs --listen"),
+            (f"status --config {host.config}", 1, "does not exist"),
+            (f"status --config {host.config} --dir {cluster.dir}", 1, "has no cut yet")):
+        done = subprocess.run([LEAT, "standby", *words.split()], capture_output=True, text=True, timeout=60, check=False)
+        check(done.returncode == code and text in done.stderr, f"{words}: exit {done.returncode}: {done.stderr}")
+
+
+TESTS = [
+    ("sb6 a hold ends with its round, its link or its server", holds_end, settings(1)),
+    ("sb6 a hold ends within a minute", holds_expire, settings(1)),
+    ("sb8 one attempt in ten seconds has the long pause", pauses, settings()),
+    ("sb8 cuts take a fifth of the time", rests, settings(1)),
+    ("sb11 a server accepts only the listed certificates", refused_followers, settings(1)),
+    ("sb11 a follower refuses a removed or revoked server", refused_servers, settings(1)),
+    ("sb12 each log comes from a node that has it", own_replicas, settings()),
+    ("another server stands in for a damaged replica or a dead node", failing_nodes, settings()),
+    ("bad options and a missing certificate are refused", bad_input, settings(0)),
+]
+
+if __name__ == "__main__":
+    sys.exit(run_tests(TESTS))

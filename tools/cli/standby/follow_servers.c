@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The follower's links. See follower.h.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "standby/follower.h"
+
+#define CONNECT_NS (3 * STANDBY_SECOND_NS)
+#define RETRY_NS   (10 * STANDBY_SECOND_NS)
+
+/* ---- --from ---- */
+
+static bool server_parse(struct follow_server *server, const char *text, size_t length)
+{
+    char with_port[sizeof(server->name) + 8];
+    if (length == 0 || length >= sizeof(server->name))
+        return false;
+    memcpy(server->name, text, length);
+    bool has_port = text[length - 1] != ']' && strchr(server->name, ':');
+    (void)snprintf(with_port, sizeof(with_port), "%s:%u", server->name, STANDBY_PORT);
+    return leat_parse_endpoint(has_port ? server->name : with_port, &server->endpoint) &&
+           server->endpoint.host[0] && server->endpoint.port != 0;
+}
+
+bool follow_servers_parse(struct follower *follower, const char **ret_item)
+{
+    for (const char *item = follower->from;; item++) {
+        size_t length = strcspn(item, ",");
+        struct follow_server *server = &follower->servers[follower->server_count];
+        *ret_item = item;
+        if (follower->server_count == LEAT_NODES_MAX || !server_parse(server, item, length))
+            return false;
+        server->link.socket = -1;
+        server->link.sent_bytes = &follower->sent_bytes;
+        server->link.received_bytes = &follower->received_bytes;
+        follower->server_count++;
+        item += length;
+        if (*item == 0)
+            return true;
+    }
+}
+
+/* ---- links ---- */
+
+/* SB11. An id that the cut has never given is a newer node's, or a standby host's. */
+static int server_judge(const struct standby_cut *cut, struct follow_server *server,
+                        uint64_t *ret_serial_min)
+{
+    const struct standby_node *node = cut ? standby_cut_node(cut, server->node_id) : NULL;
+    *ret_serial_min = node ? node->serial_min : 0;
+    if (cut && !node && server->node_id <= cut->last_node_id)
+        return standby_fail(server->link.error, LEAT_EPERM,
+                            "it is node %u, which the cluster has removed: take it out of --from",
+                            server->node_id);
+    if (node && (node->flags & LEAT_NODE_CLIENT))
+        return standby_fail(
+            server->link.error, LEAT_EPERM,
+            "it is the client node %u, which has no replicas: take it out of --from",
+            server->node_id);
+    return LEAT_OK;
+}
+
+static int server_connect(struct follower *follower, struct follow_server *server)
+{
+    struct standby_link *link = &server->link;
+    struct standby_message message;
+    uint64_t serial_min = 0;
+    link->silence_ns = CONNECT_NS;
+    int rc = standby_link_connect(link, &server->endpoint);
+    if (rc != LEAT_OK || (rc = standby_link_greet(link, follower->config->node_id)) != LEAT_OK ||
+        (rc = standby_link_hear(link, &server->node_id)) != LEAT_OK)
+        return rc;
+    if (server->node_id == 0)
+        return standby_fail(link->error, LEAT_EPERM,
+                            "it does not allow this host: add node %u to its --allow",
+                            follower->config->node_id);
+    if ((rc = server_judge(follower->stored, server, &serial_min)) != LEAT_OK ||
+        (rc = standby_link_secure(link, follower->config, true, server->node_id, serial_min)) !=
+            LEAT_OK ||
+        (rc = standby_link_receive(link, true, &message)) != LEAT_OK)
+        return rc;
+    if (message.head.kind != STANDBY_WELCOME)
+        return standby_fail(link->error, LEAT_EPROTO, "it sent a message out of turn");
+    server->is_follower = message.value != 0;
+    server->cut_bytes = 0;
+    link->silence_ns = STANDBY_SILENCE_NS;
+    return LEAT_OK;
+}
+
+int follow_server_fail(struct follower *follower, struct follow_server *server, int rc)
+{
+    standby_link_close(&server->link);
+    server->error = rc;
+    if (rc == LEAT_EDEADLINE && standby_now_ns() >= follower->round_until_ns)
+        return FOLLOW_FAIL(follower, rc,
+                           "the copy takes longer than a round: the next round continues it");
+    if (rc == LEAT_EDEADLINE && follower->server_count > 1)
+        server->retry_ns = standby_now_ns() + RETRY_NS;
+    return FOLLOW_FAIL(follower, rc, "%s: %s", server->name, server->link.error);
+}
+
+int follow_server_open(struct follower *follower, struct follow_server *server)
+{
+    server->link.until_ns = follower->round_until_ns;
+    if (server->link.socket >= 0)
+        return LEAT_OK;
+    if (standby_now_ns() < server->retry_ns)
+        return FOLLOW_FAIL(follower, server->error, "%s: %s", server->name, server->link.error);
+    int rc = server_connect(follower, server);
+    return rc == LEAT_OK ? rc : follow_server_fail(follower, server, rc);
+}
+
+void follow_servers_judge(struct follower *follower)
+{
+    for (uint32_t i = 0; i < follower->server_count; i++) {
+        struct follow_server *server = &follower->servers[i];
+        uint64_t serial_min;
+        if (server->link.socket >= 0 &&
+            (server_judge(follower->stored, server, &serial_min) != LEAT_OK ||
+             leat_tls_peer_serial(server->link.tls) < serial_min))
+            standby_link_close(&server->link);
+    }
+}
+
+/* ---- cuts ---- */
+
+static int cut_accept(struct follow_server *server, const struct standby_message *message,
+                      struct standby_cut **ret_cut)
+{
+    char *error = server->link.error;
+    const char *why = NULL;
+    if (!server->cut && !(server->cut = malloc(STANDBY_CUT_BYTES_MAX)))
+        return standby_fail(error, LEAT_ENOMEM, "no memory for its cut");
+    if (message->head.kind != STANDBY_CUT ||
+        !standby_differences_apply(message, server->cut, &server->cut_bytes))
+        return standby_fail(error, LEAT_EPROTO, "it sent a malformed cut");
+    int rc = standby_cut_check(server->cut, server->cut_bytes, &why);
+    if (rc != LEAT_OK)
+        return standby_fail(error, rc, "its cut is not stored: %s", why);
+    if (!(*ret_cut = malloc(server->cut_bytes)))
+        return standby_fail(error, LEAT_ENOMEM, "no memory for its cut");
+    memcpy(*ret_cut, server->cut, server->cut_bytes);
+    return LEAT_OK;
+}
+
+static int server_take(struct follower *follower, struct follow_server *server,
+                       struct standby_cut **ret_cut)
+{
+    struct standby_message message;
+    uint64_t after_ns = follower->stored ? follower->stored->time_ns : 0;
+    uint64_t asked_ns = leat_now_ns(CLOCK_REALTIME);
+    int rc = follow_server_open(follower, server);
+    if (rc != LEAT_OK)
+        return rc;
+    if ((rc = standby_link_send(&server->link, STANDBY_TAKE, &after_ns, 8)) != LEAT_OK ||
+        (rc = standby_link_receive(&server->link, true, &message)) != LEAT_OK)
+        return follow_server_fail(follower, server, rc);
+    if (message.error != LEAT_OK)
+        return FOLLOW_FAIL(follower, message.error, "%s: %s", server->name, message.text);
+    if ((rc = cut_accept(server, &message, ret_cut)) != LEAT_OK)
+        return follow_server_fail(follower, server, rc);
+    if (!server->is_follower) {
+        (*ret_cut)->time_ns = asked_ns > after_ns ? asked_ns : after_ns + 1;
+        (void)strncpy((*ret_cut)->from, follower->from, STANDBY_FROM_BYTES - 1);
+    }
+    return LEAT_OK;
+}
+
+int follow_servers_take(struct follower *follower, struct standby_cut **ret_cut)
+{
+    int first = LEAT_OK;
+    for (uint32_t tried = 0; tried < follower->server_count; tried++) {
+        int rc = server_take(follower, &follower->servers[follower->chosen], ret_cut);
+        if (rc == LEAT_OK)
+            return rc;
+        first = first == LEAT_OK ? rc : first;
+        follower->chosen = (follower->chosen + 1) % follower->server_count;
+        if (rc == LEAT_EAGAIN) /* SB8: it has paused the cluster in vain */
+            return first;
+    }
+    follower->chosen = (follower->chosen + 1) % follower->server_count; /* each gets its line */
+    return first;
+}

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat standby follow (docs/internals/standby.md). One thread runs all of this.
+ *
+ *   follow.c          the command, its loop and its metrics
+ *   follow_round.c    one round: takes a cut, has it copied, and stores it (SB1, SB2, SB5)
+ *   follow_servers.c  the links to the servers (SB11)
+ *   follow_copy.c     asks the servers for the frames (SB12)
+ *   follow_files.c    how far each log is copied, and its files (SB2, SB4)
+ *   follow_sweep.c    deletes the files that are no longer needed (SB3)
+ *   follow_scrub.c    verifies the stored cut's files again
+ *
+ * A function that fails returns a negative enum leat_error. Tests: tests/system/standby/.
+ */
+#ifndef LEAT_TOOLS_STANDBY_FOLLOWER_H
+#define LEAT_TOOLS_STANDBY_FOLLOWER_H
+
+#include "standby/link.h"
+#include "standby/state.h"
+
+struct follow_server {
+    char name[280]; /* as --from has it */
+    struct leat_endpoint endpoint;
+    struct standby_link link;
+    uint32_t node_id; /* 0: not known */
+    bool is_follower;
+    int error;               /* of the last connection; its line is in the link */
+    uint64_t retry_ns;       /* it was silent, and is left alone until then */
+    struct standby_cut *cut; /* the last CUT of this link */
+    size_t cut_bytes;
+};
+
+/* How far a log is copied. The files have [start_pos, chain.position). */
+struct follow_copy {
+    uint64_t start_pos;
+    struct leat_chain chain; /* only its position is set unless is_begun */
+    bool is_begun;
+    bool may_resume;       /* an earlier process may have left more frames in the files */
+    bool is_unflushed;     /* its last file */
+    bool has_new_files;    /* its directory is not flushed */
+    bool needs_sweep;      /* its directory may have files that are not needed */
+    bool has_diverged;     /* a server has said so in this round */
+    struct leat_uuid uuid; /* zero: not known yet */
+};
+
+struct follow_scrub {
+    struct standby_walk walk;
+    bool is_running; /* `walk` is within a pass */
+    bool has_damage; /* where `walk` stands */
+    uint64_t paid_ns, next_pass_ns;
+};
+
+struct follower {
+    const struct leat_config *config;
+    const char *from;
+    struct standby_directory directory;
+    struct follow_server *servers;
+    uint32_t server_count;
+    uint32_t chosen; /* the server that is asked for cuts */
+
+    struct standby_cut *stored; /* NULL: none */
+    struct standby_cut *target; /* of the last round; NULL: there was none */
+    struct follow_copy *copies; /* for each log of `target` */
+    bool needs_sweep;           /* a deleted log may have a directory */
+    bool has_new_logs;          /* the directory itself is not flushed */
+    bool must_stop;             /* SB5 */
+    uint64_t round_until_ns;
+    struct standby_walk walk; /* for resuming */
+    struct follow_scrub scrub;
+
+    struct standby_state state; /* `delay` has the line of the round's first failure */
+    _Atomic uint64_t sent_bytes, received_bytes;
+};
+
+/* Keeps the line unless the round has one. Returns `rc`. */
+#define FOLLOW_FAIL(follower, rc, ...)                                                             \
+    ((follower)->state.delay[0] ? (rc) : standby_fail((follower)->state.delay, rc, __VA_ARGS__))
+
+/* ---- follow_round.c ---- */
+
+/* FOLLOW_UNCHANGED: the followed host has no newer cut. */
+#define FOLLOW_UNCHANGED 1
+int follow_round(struct follower *follower);
+
+/* ---- follow_servers.c ---- */
+
+/* Reads --from. False: *ret_item is not an address. */
+bool follow_servers_parse(struct follower *follower, const char **ret_item);
+/* Connects, unless the link is open. */
+int follow_server_open(struct follower *follower, struct follow_server *server);
+/* Closes a link that has failed, and reports its line. */
+int follow_server_fail(struct follower *follower, struct follow_server *server, int rc);
+/* Closes the links to servers that the stored cut has removed or revoked. */
+void follow_servers_judge(struct follower *follower);
+/* Gets a cut from the first server that gives one, and makes that the chosen one. The caller frees
+ * the cut. */
+int follow_servers_take(struct follower *follower, struct standby_cut **ret_cut);
+
+/* ---- follow_copy.c ---- */
+
+/* Copies as much of the target as it can. */
+int follow_copy(struct follower *follower);
+
+/* ---- follow_files.c; `index` is a log's place in the target ---- */
+
+/* Makes `cut` the target, and owns it from then on. */
+int follow_aim(struct follower *follower, struct standby_cut *cut);
+/* Gives up what a log has beyond the stored cut. */
+void follow_reset(struct follower *follower, uint32_t index);
+/* SB4 */
+void follow_raise_start(struct follow_copy *copy, uint64_t start_pos);
+/* Where a tiered log may begin, by a verified BASE frame. 0 for other logs. */
+uint64_t follow_local_start(const uint8_t *frame);
+struct standby_range follow_range(const struct follower *follower, uint32_t index);
+/* Verifies and writes the body of a FRAMES. LEAT_ECHAIN and LEAT_EVERSION are about the frames, and
+ * leave no line. */
+int follow_write(struct follower *follower, uint32_t index, const uint8_t *bytes,
+                 size_t length_bytes);
+/* Takes over the frames that an earlier process has left. */
+int follow_resume(struct follower *follower, uint32_t index);
+int follow_flush(struct follower *follower);
+
+/* ---- follow_sweep.c ---- */
+
+/* Does nothing while the directory is pinned. */
+void follow_sweep(struct follower *follower);
+
+/* ---- follow_scrub.c ---- */
+
+/* Verifies as much as storage.scrub allows since the last call, and sets state.damage. */
+void follow_scrub(struct follower *follower);
+
+#endif

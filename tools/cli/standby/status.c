@@ -1,0 +1,251 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat standby status: shows the stored cut, and fails unless it could be promoted (SB13). It reads
+ * only the directory. One thread. Tests: tests/system/standby/.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/compare.h"
+#include "standby/commands.h"
+#include "standby/link.h"
+#include "standby/options.h"
+#include "standby/promote.h"
+#include "standby/state.h"
+
+#define LOOK_NS (20 * STANDBY_MS_NS)
+
+static const char help[] =
+    "usage: leat standby status --config FILE [--dir DIR] [--wait [--timeout TIME]] [--json]\n"
+    "\n"
+    "Shows the stored cut, its age, each log's next offset, and what delays a newer cut. It fails\n"
+    "unless this host could be promoted from that cut. An old cut is no failure.\n"
+    "\n"
+    "  --config FILE           the leat.yaml of leat standby follow\n" STANDBY_DIR_HELP
+    "  --wait                  first wait for two cuts with equal offsets, both taken after this\n"
+    "                          command began. If the main site's programs are stopped, the "
+    "standby\n"
+    "                          then has all their records\n"
+    "  --timeout TIME          stop waiting after TIME, with exit code 4 [1m]\n"
+    "  --json                  print one JSON object\n"
+    "\n"
+    "example:\n"
+    "  leat standby status --config /etc/leat/leat.yaml --wait\n";
+
+struct status {
+    struct standby_directory directory;
+    struct standby_cut *cut; /* NULL: none */
+    struct standby_state state;
+    bool is_following, is_promoted;
+    int error; /* why it could not be promoted; the line is in `directory` */
+};
+
+/* ---- --wait ---- */
+
+/* Returns the first log that differs, or NULL. */
+static const struct standby_log *log_changed(const struct standby_cut *before,
+                                             const struct standby_cut *after)
+{
+    for (uint32_t i = 0; i < after->log_count; i++) {
+        const struct standby_log *old = standby_cut_log(before, after->logs[i].row.log_id);
+        if (!old || old->end_offset != after->logs[i].end_offset)
+            return &after->logs[i];
+    }
+    return before->log_count != after->log_count ? &after->logs[0] : NULL;
+}
+
+static int wait_fail(const struct cli_common *common, struct status *status, const char *busy)
+{
+    if (cli_interrupted)
+        return CLI_INTERRUPTED;
+    standby_state_read(&status->directory, &status->state);
+    bool is_following = standby_is_locked(&status->directory);
+    if (is_following && busy[0] && !status->state.delay[0])
+        return cli_fail(CLI_UNKNOWN, LEAT_EDEADLINE,
+                        "%s: log '%s' still changes: stop the programs that append", common->name,
+                        busy);
+    return cli_fail(CLI_UNKNOWN, LEAT_EDEADLINE, "%s: no two new cuts came in time: %s",
+                    common->name,
+                    !is_following            ? "no follower runs"
+                    : status->state.delay[0] ? status->state.delay
+                                             : "raise --timeout");
+}
+
+static int cuts_await(const struct cli_common *common, struct status *status)
+{
+    struct standby_cut *before = NULL, *after = NULL;
+    char busy[LEAT_CATALOGUE_NAME_BYTES] = "";
+    uint64_t newest_ns = leat_now_ns(CLOCK_REALTIME), began_ns = standby_now_ns();
+    int exit_code = -1;
+    for (bool is_first = true; exit_code < 0; is_first = false) {
+        int rc = standby_load(&status->directory, &after);
+        /* The cut that is there already is not new, whatever the clock says. */
+        if (rc == LEAT_OK && is_first)
+            newest_ns = larger(newest_ns, after->time_ns);
+        if (rc == LEAT_OK && after->time_ns > newest_ns) {
+            const struct standby_log *log = before ? log_changed(before, after) : NULL;
+            if (log)
+                memcpy(busy, log->row.name, sizeof(busy));
+            exit_code = before && !log ? CLI_OK : -1;
+            newest_ns = after->time_ns;
+            free(before);
+            before = after;
+        } else if (rc == LEAT_OK) {
+            free(after);
+        } else if (rc != LEAT_ENOLOG) {
+            exit_code = standby_command_fail(common, rc, status->directory.error);
+        }
+        if (exit_code < 0 &&
+            (cli_interrupted ||
+             (common->timeout_ns != 0 && standby_now_ns() - began_ns > common->timeout_ns)))
+            exit_code = wait_fail(common, status, busy);
+        if (exit_code < 0)
+            standby_sleep_until(standby_now_ns() + LOOK_NS);
+    }
+    free(before);
+    return exit_code;
+}
+
+/* ---- the result ---- */
+
+static void status_read(const struct leat_config *config, struct status *status)
+{
+    struct standby_directory *directory = &status->directory;
+    standby_state_read(directory, &status->state);
+    status->is_promoted = standby_is_promoted(directory);
+    status->is_following = !status->is_promoted && standby_is_locked(directory);
+    int rc = standby_pin(directory);
+    if (rc == LEAT_OK)
+        rc = standby_load(directory, &status->cut);
+    if (rc == LEAT_OK && status->state.damage[0])
+        rc = standby_fail(directory->error, LEAT_ECORRUPT, "%s", status->state.damage);
+    status->error = rc == LEAT_OK ? promote_check(config, directory, status->cut) : rc;
+    standby_unpin(directory);
+}
+
+static uint64_t cut_age_ns(const struct standby_cut *cut)
+{
+    return larger(leat_now_ns(CLOCK_REALTIME), cut->time_ns) - cut->time_ns;
+}
+
+static void cut_put(cJSON *root, const struct standby_cut *cut)
+{
+    char history[17];
+    cJSON *object = cJSON_AddObjectToObject(root, "cut");
+    (void)snprintf(history, sizeof(history), "%016" PRIx64, cut->history);
+    cli_add_number(object, "time_ns", cut->time_ns);
+    cli_add_number(object, "age_ns", cut_age_ns(cut));
+    cJSON_AddStringToObject(object, "history", history);
+    cli_add_number(object, "feature_level", cut->feature_level);
+    cJSON_AddStringToObject(object, "from", cut->from);
+    cJSON *nodes = cJSON_AddArrayToObject(object, "nodes");
+    for (uint32_t i = 0; i < cut->node_count; i++)
+        cJSON_AddItemToArray(nodes, cJSON_CreateNumber(cut->nodes[i].node_id));
+    cJSON *logs = cJSON_AddArrayToObject(object, "logs");
+    for (const struct standby_log *log = cut->logs; log < cut->logs + cut->log_count; log++) {
+        cJSON *row = cJSON_CreateObject();
+        cli_add_number(row, "log", log->row.log_id);
+        cJSON_AddStringToObject(row, "name", log->row.name);
+        cli_add_number(row, "start_position", log->start_pos);
+        cli_add_number(row, "end_position", log->end_pos);
+        cli_add_number(row, "next_offset", log->end_offset);
+        cJSON_AddItemToArray(logs, row);
+    }
+}
+
+static void status_put(const struct status *status)
+{
+    cJSON *root = cJSON_CreateObject();
+    cJSON_AddStringToObject(root, "directory", status->directory.path);
+    cJSON_AddBoolToObject(root, "following", status->is_following);
+    cJSON_AddBoolToObject(root, "promoted", status->is_promoted);
+    cJSON_AddBoolToObject(root, "promotable", status->error == LEAT_OK);
+    cli_add_number(root, "rounds", status->state.rounds);
+    cli_add_number(root, "failures", status->state.failures);
+    cli_add_number(root, "received_bytes", status->state.received_bytes);
+    cJSON_AddStringToObject(root, "delay", status->state.delay);
+    if (status->cut)
+        cut_put(root, status->cut);
+    else
+        cJSON_AddNullToObject(root, "cut");
+    if (status->error != LEAT_OK)
+        cli_add_failure(root, status->error, status->directory.error);
+    cli_put_json(root);
+}
+
+static void status_print(const struct status *status)
+{
+    const struct standby_cut *cut = status->cut;
+    char date[32], about[32];
+    printf("follower  %s\n", status->is_promoted    ? "ended by a promotion"
+                             : status->is_following ? "running"
+                                                    : "not running");
+    printf("rounds    %" PRIu64 " stored, %" PRIu64 " failed\n", status->state.rounds,
+           status->state.failures);
+    if (status->state.delay[0]) {
+        (void)fputs("delay     ", stdout);
+        cli_put_text(status->state.delay);
+        (void)putchar('\n');
+    }
+    if (!cut)
+        return;
+    printf("cut       %s, %s old\n\n%6s  %14s  %10s  NAME\n", cli_date_text(cut->time_ns, date),
+           cli_about_ns(cut_age_ns(cut), about), "LOG", "NEXT OFFSET", "SIZE");
+    for (const struct standby_log *log = cut->logs; log < cut->logs + cut->log_count; log++) {
+        printf("%6u  %14" PRIu64 "  %10s  ", log->row.log_id, log->end_offset,
+               cli_about_bytes(log->end_pos - log->start_pos, about));
+        cli_put_text(log->row.name);
+        (void)putchar('\n');
+    }
+}
+
+static int status_show(const struct cli_common *common, const struct leat_config *config,
+                       struct status *status)
+{
+    status_read(config, status);
+    if (common->json)
+        status_put(status);
+    else
+        status_print(status);
+    free(status->cut);
+    (void)fflush(stdout);
+    if (status->error == LEAT_OK)
+        return CLI_OK;
+    return cli_say(status->error == LEAT_ECORRUPT ? CLI_DAMAGE : CLI_FAILED,
+                   "%s: this host cannot be promoted: %s", common->name, status->directory.error);
+}
+
+int cli_standby_status(int count, char **arguments)
+{
+    static struct leat_config config;
+    static struct status status;
+    struct cli_common common = {
+        .name = "standby status", .help = help, .local = true, .reads_config_itself = true};
+    const char *path = NULL;
+    bool waits = false, has_timeout = false;
+    uint64_t timeout_ns = 60 * STANDBY_SECOND_NS;
+    const struct cli_option options[] = {{"dir", CLI_TEXT, &path, NULL},
+                                         {"wait", CLI_FLAG, &waits, NULL},
+                                         {"timeout", CLI_SECONDS, &timeout_ns, &has_timeout}};
+    int exit_code = cli_read(&common, options, 3, count, arguments);
+    if (common.done || (exit_code = standby_option_config(&common, false, &config)) != CLI_OK)
+        return exit_code;
+    if (has_timeout && !waits)
+        cli_warn(&common, "--timeout has no effect without --wait");
+    /* A follower that was just started may not have made its directory yet. */
+    char beside[STANDBY_PATH_BYTES];
+    standby_default_path(config.data_dir, beside);
+    for (uint64_t until_ns = standby_now_ns() + least(timeout_ns, 5 * STANDBY_SECOND_NS);
+         waits && access(path ? path : beside, F_OK) != 0 && standby_now_ns() < until_ns &&
+         !cli_interrupted;)
+        standby_sleep_until(standby_now_ns() + LOOK_NS);
+    exit_code = standby_option_directory(&common, &config, path, false, &status.directory);
+    if (exit_code == CLI_OK && waits)
+        exit_code = cuts_await(&common, &status);
+    if (exit_code == CLI_OK)
+        exit_code = status_show(&common, &config, &status);
+    standby_close(&status.directory);
+    return exit_code;
+}
