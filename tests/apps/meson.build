@@ -43,6 +43,12 @@ foreach name : ['guard', 'cli', 'backup', 'frames', 'channels']
   endforeach
 endforeach
 
+foreach stage : ['short', 'slow']
+  test('apps standby' + (stage == 'slow' ? ', slow' : ''), python, args: files('test_standby.py'),
+    depends: [kafka_depends, tally_depends], env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 900,
+    priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+endforeach
+
 foreach gateway : ['grpc', 'kafka', 'kv', 'sql']
   test('apps ' + gateway + ' released', python, args: [files('test_released.py'), gateway],
     depends: [kafka_depends, tally_depends, lag_survey, leat_grpc, leat_kv, leat_sql, example_counter],

@@ -12,6 +12,7 @@
 #include "common/leat_cli.h"
 #include "node/audit.h"
 #include "standby/commands.h"
+#include "standby/state.h"
 
 #define PROBE_NS    (3 * CLI_SECOND_NS / 2) /* TCP repeats a lost SYN after a second */
 #define FOLLOWER_NS (30 * CLI_SECOND_NS)
@@ -43,6 +44,7 @@ struct promoting {
     struct leat_config config;
     struct standby_directory directory;
     struct standby_cut *cut;
+    struct standby_state state;
     struct leat_old_nodes old;
     const char *drill; /* NULL: the main site is off */
 };
@@ -84,6 +86,8 @@ static int promote(struct promoting *promoting, const char *path)
         rc = standby_load(directory, &promoting->cut);
     if (rc == LEAT_OK)
         rc = promoting->drill ? drill(promoting) : take_over(promoting);
+    if (rc == LEAT_OK)
+        standby_state_read(directory, &promoting->state);
     standby_close(directory);
     return rc;
 }
@@ -159,6 +163,9 @@ int cli_standby_promote(int count, char **arguments)
         print_json(&promoting);
     else
         print_text(&promoting);
+    if (promoting.state.damage[0]) /* in a disaster, the rest is better than nothing */
+        cli_warn(&common, "the node needs a peer to repair what the follower has found: %s",
+                 promoting.state.damage);
     if (main_is_off &&
         !leat_audit_command(&promoting.config, "standby promote", "--main-is-off", exit_code))
         cli_warn(&common, "log.audit: cannot write to %s", promoting.config.audit_file);
