@@ -117,7 +117,7 @@ static int catalogue_read(struct promotion *promotion)
     return rc;
 }
 
-/* ---- SB13 ---- */
+/* ---- the check of the cut and the host (SB13) ---- */
 
 static int check_nodes(const struct promotion *promotion)
 {
@@ -126,7 +126,7 @@ static int check_nodes(const struct promotion *promotion)
     uint32_t last_id = catalogue_has_nodes(promotion->catalogue)
                            ? promotion->catalogue->last_node_id
                            : old->ids[old->count - 1];
-    if (config->nodes[0].id <= last_id) /* SB9 */
+    if (config->nodes[0].id <= last_id) /* it would count as removed (SB9) */
         return refuse(promotion, LEAT_ENODE,
                       "%s lists node %" PRIu32 ", but the main site has used the ids up to %" PRIu32
                       ": list only the standby's nodes, with ids such as %" PRIu64,

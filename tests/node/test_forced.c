@@ -191,7 +191,7 @@ static void sb9_an_equal_mirror_gets_no_vote_in_another_recovery(void **state)
     assert_int_equal(order.logs[0].config.count, 1);
     assert_int_equal(order.logs[1].config.count, 1);
 
-    reports[1].copies[0].name = LEAT_NAME_FOUNDER; /* SB10 */
+    reports[1].copies[0].name = LEAT_NAME_FOUNDER; /* now it is a promoted node */
     assert_int_equal(recovery_plan(all, 2, lost, 4, &order, why, sizeof(why)), LEAT_EINVAL);
     assert_non_null(strstr(why, "node 1 was not promoted"));
 }
