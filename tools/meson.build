@@ -46,7 +46,7 @@ leat = executable('leat', 'cli/leat.c', standby_sources, standby_promote_sources
   'cli/setup/leat_cert.c', 'cli/setup/leat_config.c',
   'cli/cluster/cluster.c', 'cli/cluster/cluster_change.c', 'cli/cluster/cluster_config.c',
   'cli/cluster/cluster_dir.c', 'cli/cluster/cluster_files.c', 'cli/cluster/cluster_gateways.c',
-  'cli/cluster/cluster_process.c', 'cli/cluster/cluster_status.c',
+  'cli/cluster/cluster_process.c', 'cli/cluster/cluster_standby.c', 'cli/cluster/cluster_status.c',
   'cli/backup/backup_chunk.c', 'cli/backup/backup_cipher.c', 'cli/backup/backup_client.c',
   'cli/backup/backup_copy.c', 'cli/backup/backup_images.c', 'cli/backup/backup_labels.c',
   'cli/backup/backup_manifest.c', 'cli/backup/backup_marks.c', 'cli/backup/backup_plan.c',

@@ -8,7 +8,7 @@ leat-cluster - run a Leat cluster on this host
 
 # SYNOPSIS
 
-*leat cluster up* [*--nodes* _N_] [*--net* *memif*|*udp*] [*--replicated*] [*--encrypt*] [*--sql*] [*--kv*] [*--kafka*] [*--grpc*] [*--no-start*]++
+*leat cluster up* [*--nodes* _N_] [*--net* *memif*|*udp*] [*--replicated*] [*--encrypt*] [*--sql*] [*--kv*] [*--kafka*] [*--grpc*] [*--standby*] [*--no-start*]++
 *leat cluster status*++
 *leat cluster start*|*stop*|*kill* _NODE_++
 *leat cluster add* [*--client*] [*--rack* _NAME_]++
@@ -110,6 +110,14 @@ A *leat-keeper*(8) starts and stops with each node, if it is installed beside *l
 *--sql-port* _PORT_, *--kv-port* _PORT_, *--kafka-port* _PORT_, *--grpc-port* _PORT_
 	The port beside node 1. Node N takes _PORT_ + N - 1. The defaults are 3306, 6379, 9092 and
 	50051. With 0, each gateway takes a free port at each start. A running gateway keeps its port.
+
+*--standby*
+	Keeps a standby site of one host, whose future node has the configuration _DIR/node101.yaml_. A
+	*leat standby serve* runs beside each node, and a *leat standby follow* until *down*. If all nodes
+	run, *up* and *start* wait for a new cut. It implies *--encrypt*, and *up* can add it to an encrypted
+	cluster. After a promotion, the old nodes are not started again. *down --purge* deletes both sites.
+	The JSON of *status* has *standby*, with *node*, *config*, *log_file* and *state* (following, stopped
+	or promoted).
 
 *--feature-level* _N_
 	Starts a new cluster below the newest feature level, for programs with an older libleat.

@@ -115,7 +115,7 @@ _leat() {
     counters) options=--all ;;
     transfer) options=--to logs=true ;;
     amnesia | damage) place=$((place + 1)) logs=true ;;
-    'cluster up') options='--dir --nodes --net --replicated --encrypt --sql --kv --kafka --grpc --sql-port --kv-port --kafka-port --grpc-port --no-start --timeout' common='--json --help' ;;
+    'cluster up') options='--dir --nodes --net --replicated --encrypt --standby --sql --kv --kafka --grpc --sql-port --kv-port --kafka-port --grpc-port --no-start --timeout' common='--json --help' ;;
     'cluster add') options='--client --dir --rack --timeout' common='--json --help' ;;
     'cluster replace') options='--dir --rack --timeout' common='--json --help' ;;
     'cluster start' | 'cluster remove') options='--dir --timeout' common='--json --help' ;;

@@ -433,6 +433,43 @@ def restore_into_small_arenas(scratch: Cluster) -> None:
         local.leat("service", "info", "counter")
 
 
+def standby(scratch):
+    with Local(scratch, "site") as local:
+        future, main = (["--config", local.path(f"node{node}.yaml")] for node in (101, 1))
+
+        def state():
+            return json.loads(local.cluster("status", "--json", code=None))["standby"]["state"]
+        says(local.cluster("up", "--standby", "--nodes", "1", "--net", "udp"), "node 101, following", "standby status")
+        local.leat("append", *main, text="kept\n")
+        local.leat("standby", "status", "--wait", *future)
+        says(local.leat("standby", "promote", "--main-is-off", *future, code=1), "answers")
+        local.cluster("down")
+        check(state() == "stopped" and not local.processes(), f"running: {local.processes()}")
+        local.leat("standby", "promote", "--main-is-off", *future)
+        check(state() == "promoted", state())
+        for command in ["up"], ["start", "1"]:
+            says(local.cluster(*command, code=1), "must stay off")
+        check(local.leat("replica", "export", "default", local.path("data101")) == "kept\n", "the promoted records")
+        runtime = local.runtime()
+        local.cluster("down", "--purge")
+        check(not os.path.exists(local.dir) and not os.path.exists(runtime), "files are left")
+
+
+def standby_through_changes(scratch):
+    with Local(scratch, "site") as local:
+        local.cluster("up", "--nodes", "1", "--net", "udp", "--no-start")
+        says(local.cluster("up", "--standby", code=2), "without --encrypt")
+        local.cluster("down", "--purge")
+        local.cluster("up", "--nodes", "1", "--net", "udp", "--encrypt")
+        local.cluster("up", "--standby")
+        local.cluster("replace", "1")
+        for command in ["kill", "2"], ["start", "2"]:
+            local.cluster(*command)
+        local.leat("append", "--config", local.path("node2.yaml"), text="a\nb\n")
+        cut = json.loads(local.leat("standby", "status", "--wait", "--json", "--config", local.path("node101.yaml")))
+        check([log["next_offset"] for log in cut["cut"]["logs"] if log["name"] == "default"] == [2], cut)
+
+
 def help_and_completion(scratch):
     local = Local(scratch)
     script = os.path.join(os.path.dirname(__file__), "..", "..", "..", "tools", "cli", "leat.bash")
@@ -468,6 +505,8 @@ TESTS = [
     ("cluster: small arenas in 64 MiB of /dev/shm", small_arenas, NO_NODES),
     ("cluster: the library finds the default one", library_lookup, NO_NODES),
     ("cluster: small arenas take the backup of a usual cluster", restore_into_small_arenas, NO_NODES),
+    ("cluster: a standby follows, and after its promotion the old nodes stay off", standby, NO_NODES),
+    ("cluster: a standby is added, and follows a new node", standby_through_changes, NO_NODES),
     ("cluster: help and completion", help_and_completion, NO_NODES),
 ]
 

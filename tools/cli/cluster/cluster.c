@@ -23,8 +23,8 @@
 
 static const char up_help[] =
     "usage: leat cluster up [--nodes N] [--dir DIR] [--net memif|udp] [--replicated] [--no-start]\n"
-    "                       [--encrypt] [--sql] [--kv] [--kafka] [--grpc] [--timeout TIME] "
-    "[--json]\n"
+    "                       [--encrypt] [--sql] [--kv] [--kafka] [--grpc] [--standby]\n"
+    "                       [--timeout TIME] [--json]\n"
     "\n"
     "Creates a cluster on this host, starts its nodes in the background and waits for a leader.\n"
     "Needs no root. If DIR already holds a cluster, starts those of its nodes that are stopped.\n"
@@ -40,6 +40,7 @@ static const char up_help[] =
     "  --grpc          run leat-grpc (gRPC, for services) beside each node\n"
     "  --sql-port N, --kv-port N, --kafka-port N, --grpc-port N\n"
     "                  of node 1; each next node takes the next; 0: any [3306, 6379, 9092, 50051]\n"
+    "  --standby       keep a standby, DIR/node101.yaml, to try leat standby; implies --encrypt\n"
     "  --feature-level N\n"
     "                  start below the newest level, for programs with an older libleat\n"
     "  --no-start      only write and format the nodes, so that you can edit DIR/nodeN.yaml;\n"
@@ -162,7 +163,9 @@ int cluster_request_start(const struct cluster_request *request, uint64_t nodes)
 {
     const struct cluster *cluster = &request->cluster;
     nodes &= ~cluster_running(cluster);
-    int exit_code = cluster_prepare_runtime(cluster);
+    int exit_code = cluster_standby_refuse_start(cluster);
+    if (exit_code == CLI_OK)
+        exit_code = cluster_prepare_runtime(cluster);
     for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++) {
         exit_code = cluster_note_socket(cluster, i, nodes >> i & 1);
         if (exit_code == CLI_OK && (nodes >> i & 1))
@@ -194,6 +197,7 @@ struct wish {
     const char *net;
     bool replicated;
     bool encrypt;
+    bool standby;
     const char *level_option;
     uint32_t feature_level;
 };
@@ -224,7 +228,7 @@ static int wish_compare(const struct cluster *cluster, const struct wish *wish)
         snprintf(made, sizeof(made), "with --net %s", cluster->net);
     else if (wish->replicated && !cluster->replicated)
         snprintf(made, sizeof(made), "without --replicated");
-    else if (wish->encrypt && !cluster->encrypted)
+    else if ((wish->encrypt || wish->standby) && !cluster->encrypted)
         snprintf(made, sizeof(made), "without --encrypt");
     else if (wish->level_option && wish->feature_level != cluster->founding_level)
         snprintf(made, sizeof(made), "with --feature-level %" PRIu32, cluster->founding_level);
@@ -248,7 +252,8 @@ static int up_create(struct cluster *cluster, const struct wish *wish)
     snprintf(cluster->net, sizeof(cluster->net), "%s",
              is_large || (wish->net && strcasecmp(wish->net, "udp") == 0) ? "udp" : "memif");
     cluster->replicated = wish->replicated;
-    cluster->encrypted = wish->encrypt;
+    cluster->encrypted = wish->encrypt || wish->standby;
+    cluster->has_standby = false;
     cluster->founding_level = wish->feature_level;
     cluster->small_arenas = launch_memory_share(cluster->node_count).free_mib < USUAL_ARENAS_MIB;
     int exit_code = cluster_create(cluster);
@@ -357,6 +362,8 @@ static void up_put_next(const struct cluster *cluster, bool started)
     put_command("echo hello | leat append", "--socket", socket);
     put_command("leat tail", "--socket", socket);
     cluster_gateways_put_next(cluster);
+    if (cluster->has_standby)
+        put_command("leat standby status", "--config", cluster_standby_config(cluster, path));
     put_command("leat cluster status", "--dir", dir);
     put_command("leat cluster down", "--dir", dir);
 }
@@ -373,6 +380,7 @@ int cli_cluster_up(int count, char **arguments)
         {"net", CLI_TEXT, &wish.net, NULL},
         {"replicated", CLI_FLAG, &wish.replicated, NULL},
         {"encrypt", CLI_FLAG, &wish.encrypt, NULL},
+        {"standby", CLI_FLAG, &wish.standby, NULL},
         {"sql", CLI_FLAG, &gateways[CLUSTER_SQL].is_on, NULL},
         {"kv", CLI_FLAG, &gateways[CLUSTER_KV].is_on, NULL},
         {"sql-port", CLI_NUMBER, &gateways[CLUSTER_SQL].port, &gateways[CLUSTER_SQL].has_port},
@@ -399,6 +407,8 @@ int cli_cluster_up(int count, char **arguments)
         exit_code = up_open(&request, &wish);
     if (exit_code == CLI_OK)
         exit_code = cluster_gateways_adopt(&request.cluster, gateways);
+    if (exit_code == CLI_OK && (wish.standby || request.cluster.has_standby))
+        exit_code = cluster_standby_adopt(&request.cluster);
     if (exit_code == CLI_OK && !no_start)
         exit_code = up_start(&request);
     if (exit_code == CLI_OK && !no_start)
@@ -511,6 +521,8 @@ int cli_cluster_down(int count, char **arguments)
     exit_code = cluster_request_open(&request);
     if (exit_code == CLI_OK)
         exit_code = cluster_refuse_unmanaged(cluster, cluster_all(cluster));
+    if (exit_code == CLI_OK)
+        exit_code = cluster_standby_stop(cluster, purge);
     if (exit_code == CLI_OK)
         exit_code = cluster_stop(cluster, cluster_all(cluster), purge ? SIGKILL : SIGTERM);
     if (exit_code == CLI_OK && purge)

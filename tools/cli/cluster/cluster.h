@@ -9,6 +9,7 @@
  *   cluster_files.c    creating and deleting the nodes' files
  *   cluster_gateways.c the gateways and leat-keeper beside the nodes
  *   cluster_process.c  starting, finding and stopping the nodes' processes
+ *   cluster_standby.c  the standby's servers and its follower
  *   cluster_status.c   asking the nodes; waiting until they serve
  *
  *   DIR/cluster.json   what `up` made; written first and deleted last
@@ -21,6 +22,8 @@
  *   DIR/nodeN.sock.path   the path of a socket that is elsewhere
  *   DIR/nodeN.sql*     its leat-sql: the cache, and .pid, .log and .old; likewise nodeN.kv*
  *   DIR/nodeN.keeper.* its leat-keeper: .pid, .log and .old
+ *   DIR/nodeN.standby.*  its leat standby serve: .pid and .log
+ *   DIR/node101.*, DIR/data101*   with --standby; .pid and .log are the follower's
  *   /dev/shm/leat-cluster-UUID/   the runtime directory: arenas and memif sockets
  *
  * Functions that return an int return CLI_OK, or an exit code after they printed the error.
@@ -64,6 +67,7 @@ enum cluster_gateway_kind {
     CLUSTER_GRPC,
     CLUSTER_GATEWAY_KINDS,
     CLUSTER_KEEPER = CLUSTER_GATEWAY_KINDS,
+    CLUSTER_STANDBY_SERVER,
     CLUSTER_PROGRAM_KINDS,
 };
 
@@ -85,6 +89,7 @@ struct cluster {
     char net[16];
     bool replicated;         /* the default log accepts replicated appends */
     bool encrypted;          /* `up` made a CA, and each node gets a certificate */
+    bool has_standby;        /* it is encrypted then */
     bool made_dir;           /* `up` made DIR, so --purge removes it */
     bool complete;           /* every founder is formatted */
     unsigned grow_to;        /* `up` still has to add nodes until there are so many; 0: none */
@@ -209,6 +214,9 @@ int cluster_process_spawn(const struct cluster *cluster, const struct cluster_pr
 int cluster_process_fail_start(const struct cluster *cluster,
                                const struct cluster_process *process);
 
+/* Sends SIGTERM if it runs, and waits until it has ended. */
+int cluster_process_stop(const struct cluster *cluster, const struct cluster_process *process);
+
 /* The node's process, 0 if it has none, or -1 if that runs in another PID namespace. */
 pid_t cluster_pid(const struct cluster *cluster, unsigned index);
 /* True if a process that `leat cluster` did not start uses the node's data directory. */
@@ -244,6 +252,21 @@ void cluster_gateways_add_status(const struct cluster *cluster, unsigned index, 
 void cluster_gateways_put_status(const struct cluster *cluster);
 /* Prints a client's command for each kind. */
 void cluster_gateways_put_next(const struct cluster *cluster);
+
+/* ---- cluster_standby.c: all but the first two do nothing for a cluster without a standby ---- */
+
+/* Gives the cluster a standby if it has none, and saves that. */
+int cluster_standby_adopt(struct cluster *cluster);
+const char *cluster_standby_config(const struct cluster *cluster, char path[CLUSTER_PATH_BYTES]);
+/* Fails after a promotion. */
+int cluster_standby_refuse_start(const struct cluster *cluster);
+/* Starts the missing servers and the follower. If all nodes run, waits for a new cut. */
+int cluster_standby_start(const struct cluster *cluster, uint64_t timeout_ns);
+/* Stops the follower. With `purges`, it fails while the promoted node runs. */
+int cluster_standby_stop(const struct cluster *cluster, bool purges);
+int cluster_standby_remove(const struct cluster *cluster);
+void cluster_standby_add_status(const struct cluster *cluster, cJSON *root);
+void cluster_standby_put_status(const struct cluster *cluster);
 
 /* ---- cluster_status.c ---- */
 

@@ -183,6 +183,7 @@ static bool state_parse(struct cluster *cluster, const cJSON *root)
     snprintf(cluster->net, sizeof(cluster->net), "%s", cli_json_string(root, "net"));
     cluster->replicated = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "replicated"));
     cluster->encrypted = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "encrypted"));
+    cluster->has_standby = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "standby"));
     cluster->small_arenas = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "small_arenas"));
     uint32_t level = (uint32_t)cli_json_number(root, "founding_level");
     cluster->founding_level = level != 0 ? level : LEAT_FEATURE_LEVEL_FIRST;
@@ -241,6 +242,7 @@ static char *state_print(const struct cluster *cluster)
     cJSON_AddStringToObject(root, "net", cluster->net);
     cJSON_AddBoolToObject(root, "replicated", cluster->replicated);
     cJSON_AddBoolToObject(root, "encrypted", cluster->encrypted);
+    cJSON_AddBoolToObject(root, "standby", cluster->has_standby);
     cJSON_AddBoolToObject(root, "small_arenas", cluster->small_arenas);
     cJSON_AddNumberToObject(root, "founding_level", cluster->founding_level);
     cJSON_AddBoolToObject(root, "made_dir", cluster->made_dir);

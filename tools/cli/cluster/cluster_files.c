@@ -17,9 +17,10 @@
 #include "node/node.h"
 
 static const char *const gateway_suffixes[] = {
-    ".sql",      ".sql.pid",  ".sql.log",  ".sql.old",    ".kv",         ".kv.pid",
-    ".kv.log",   ".kv.old",   ".kafka",    ".kafka.pid",  ".kafka.log",  ".kafka.old",
-    ".grpc.pid", ".grpc.log", ".grpc.old", ".keeper.pid", ".keeper.log", ".keeper.old"};
+    ".sql",        ".sql.pid",    ".sql.log",    ".sql.old",     ".kv",
+    ".kv.pid",     ".kv.log",     ".kv.old",     ".kafka",       ".kafka.pid",
+    ".kafka.log",  ".kafka.old",  ".grpc.pid",   ".grpc.log",    ".grpc.old",
+    ".keeper.pid", ".keeper.log", ".keeper.old", ".standby.pid", ".standby.log"};
 #define GATEWAY_SUFFIX_COUNT (sizeof(gateway_suffixes) / sizeof(gateway_suffixes[0]))
 static const char *const node_suffixes[] = {".log", ".pid",  ".sock", CLIENT_SOCKET_NOTE,
                                             ".new", ".yaml", ".crt",  ".key"};
@@ -134,7 +135,7 @@ int cluster_remove_node(const struct cluster *cluster, unsigned index)
 int cluster_remove_files(const struct cluster *cluster)
 {
     char runtime[CLUSTER_RUNTIME_BYTES], owner[CLUSTER_DIR_BYTES], path[CLUSTER_PATH_BYTES];
-    int exit_code = CLI_OK;
+    int exit_code = cluster_standby_remove(cluster);
     for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++)
         exit_code = remove_node(cluster, i);
     for (unsigned i = 0; i < 2 && cluster->encrypted && exit_code == CLI_OK; i++)

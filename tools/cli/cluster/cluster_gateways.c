@@ -29,6 +29,7 @@ static const struct {
     [CLUSTER_KAFKA] = {"kafka", 9092, "kcat -L -b 127.0.0.1:"},
     [CLUSTER_GRPC] = {"grpc", 50051, NULL},
     [CLUSTER_KEEPER] = {"keeper", 0, NULL},
+    [CLUSTER_STANDBY_SERVER] = {"standby", 0, NULL},
 };
 
 static const char *gateway_path(const struct cluster *cluster, unsigned index, unsigned kind,
@@ -42,8 +43,9 @@ static const char *gateway_path(const struct cluster *cluster, unsigned index, u
 void cluster_gateway_process(const struct cluster *cluster, unsigned index, unsigned kind,
                              struct cluster_process *ret_process)
 {
-    (void)snprintf(ret_process->name, sizeof(ret_process->name), "leat-%s of node %" PRIu32,
-                   kinds[kind].name, cluster->node_ids[index]);
+    (void)snprintf(ret_process->name, sizeof(ret_process->name), "leat%c%s of node %" PRIu32,
+                   kind == CLUSTER_STANDBY_SERVER ? ' ' : '-', kinds[kind].name,
+                   cluster->node_ids[index]);
     gateway_path(cluster, index, kind, ".pid", ret_process->pid_path);
     gateway_path(cluster, index, kind, ".log", ret_process->log_path);
     ret_process->is_keeper = kind == CLUSTER_KEEPER;
@@ -210,7 +212,7 @@ int cluster_gateways_start(const struct cluster *cluster, uint64_t timeout_ns)
         for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++)
             exit_code = nodes >> i & 1 ? gateway_await(cluster, i, kind, deadline_ns) : CLI_OK;
     }
-    return exit_code;
+    return exit_code == CLI_OK ? cluster_standby_start(cluster, timeout_ns) : exit_code;
 }
 
 /* ---- printing ---- */

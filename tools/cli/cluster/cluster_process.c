@@ -168,6 +168,20 @@ static int process_wait(const struct cluster *cluster, const char *name, int pid
                     name, cluster->dir);
 }
 
+int cluster_process_stop(const struct cluster *cluster, const struct cluster_process *process)
+{
+    int pidfd = process_open(process);
+    if (pidfd < 0)
+        return errno == ESRCH ? CLI_OK
+                              : cli_fail(CLI_FAILED, LEAT_ESYSTEM, "%s: %s: pidfd_open: %s",
+                                         cluster->command, process->name, strerror(errno));
+    process_signal(pidfd, SIGTERM);
+    process_signal(pidfd, SIGCONT);
+    int exit_code = process_wait(cluster, process->name, pidfd);
+    close(pidfd);
+    return exit_code;
+}
+
 /* Stops one kind of program, or with CLUSTER_PROGRAM_KINDS the nodes themselves. */
 static int processes_stop(const struct cluster *cluster, uint64_t nodes, unsigned kind,
                           int signal_number)

@@ -331,6 +331,7 @@ bool cluster_put_status(const struct cluster *cluster, bool json)
     for (unsigned i = 0; i < cluster->node_count; i++)
         cJSON_AddItemToArray(rows, status_row(cluster, i, running >> i & 1, now.nodes[i], view));
     cJSON_Delete(view);
+    cluster_standby_add_status(cluster, root);
     bool has_disk_threads = snapshot_has_disk_threads(&now);
     snapshot_clear(&now);
     if (json) {
@@ -349,6 +350,7 @@ bool cluster_put_status(const struct cluster *cluster, bool json)
         printf("no leader.\n\n");
     status_put_table(root);
     cluster_gateways_put_status(cluster);
+    cluster_standby_put_status(cluster);
     if (has_disk_threads)
         puts("\nDisk writes use threads instead of io_uring: equally durable, but may be slower.");
     cJSON_Delete(root);
