@@ -8,6 +8,7 @@ rule_files:
   - alerts.yml
   - service-alerts.yml
   - lag-alerts.yml
+  - standby-alerts.yml
 
 scrape_configs:
   - job_name: leat
@@ -30,3 +31,10 @@ scrape_configs:
   - job_name: leat-grpc
     static_configs:
       - targets: ["node1:9469", "node2:9469", "node3:9469"]
+  # With a standby site: the --metrics address of each leat standby serve and each leat standby follow.
+  - job_name: leat-standby-serve
+    static_configs:
+      - targets: []  # such as "node1:9470"
+  - job_name: leat-standby-follow
+    static_configs:
+      - targets: []

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # For promtool test rules: no alert fires for a sound node, and each fires for its fault.
 rule_files: [../../deploy/monitoring/alerts.yml, ../../deploy/monitoring/service-alerts.yml,
-             ../../deploy/monitoring/lag-alerts.yml]
+             ../../deploy/monitoring/lag-alerts.yml, ../../deploy/monitoring/standby-alerts.yml]
 evaluation_interval: 1m
 tests:
   - name: a sound node
@@ -143,3 +143,26 @@ tests:
           - {labels: '{alertname="LeatConsumerBehind",name="slow"}', value: 1}
           - {labels: '{alertname="LeatConsumerMissesRecords",name="dead"}', value: 1}
           - {labels: '{alertname="LeatConsumerLagUnknown",instance="b"}', value: 1}
+
+  - name: a standby site
+    interval: 1m
+    input_series:
+      - {series: 'leat_standby_cut_age_seconds{instance="sound"}', values: 1x19 30}
+      - {series: 'leat_standby_has_cut{instance="sound"}', values: 0x2 1x17}
+      - {series: 'leat_standby_damaged{instance="sound"}', values: 0x20}
+      - {series: 'leat_standby_server_refusals_total{instance="sound"}', values: 0x15 1x4}
+      - {series: 'up{job="leat-standby-follow",instance="sound"}', values: 1x20}
+      - {series: 'leat_standby_cut_age_seconds{instance="a"}', values: 1+60x20}
+      - {series: 'leat_standby_has_cut{instance="b"}', values: 0x20}
+      - {series: 'leat_standby_damaged{instance="c"}', values: 1x20}
+      - {series: 'up{job="leat-standby-serve",instance="d"}', values: 0x20}
+      - {series: 'leat_standby_server_refusals_total{instance="e"}', values: 0+9x20}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="LeatStandbyBehind",instance="a"}', value: 1}
+          - {labels: '{alertname="LeatStandbyUnusable",instance="b"}', value: 1}
+          - {labels: '{alertname="LeatStandbyUnusable",instance="c"}', value: 1}
+          - {labels: '{alertname="LeatNodeDown",instance="d"}', value: 1}
+          - {labels: '{alertname="LeatStandbyRefused",instance="e"}', value: 1}
