@@ -49,6 +49,7 @@ nav:
       - operate/service-operations.md
       - operate/tiering.md
       - operate/backup.md
+      - operate/standby.md
       - operate/upgrades.md
       - operate/troubleshooting.md
   - Reference:

@@ -19,7 +19,7 @@ READS = {
     ("docs*", "guide*", "package", "deploy*", "gates", "test *"): HIDDEN,
     ("lint*",): ("CHANGELOG.md", *BENCHMARKS),
     ("style", "bench *", "apps kafka counts"): BENCHMARKS,
-    ("runbooks", "topics page"): ("docs/*",),
+    ("runbooks", "standby page", "topics page"): ("docs/*",),
     ("format tables",): ("docs/internals/format.md",),
     ("planted bugs match*", "sim program*"): ("tests/sim/*",),
     ("apps in a local cluster",): ("README.md",),

@@ -704,6 +704,41 @@ settings_kept. The others have log and name, and a skipped log has a reason. *--
 selection adds _runs_, each with run, backup_ns and the numbers copied_logs and failed_logs.
 If a failed log makes the command fail, the object also has _error_ and _text_.
 
+# A STANDBY SITE
+
+A standby site copies all logs up to a _cut_: their ends at one instant. standby.md has the procedures.
+On a standby host, _FILE_ configures its future node, and *--dir* _DIR_ names the copy. The default is
+*storage.data_dir* with _.standby_ appended. *--metrics* serves /metrics and /health.
+
+*standby serve* *--config* _FILE_ *--allow* _ID_[:_SERIAL_],... [*--listen* _ADDRESS_:_PORT_] [*--pause* _TIME_] [*--max-pause* _TIME_] [*--metrics* _ADDRESS_:_PORT_]
+	Lets followers copy the cluster, over TLS with the node's certificate. Run it beside each node that
+	has replicas, as the node's user. It accepts the listed node ids, from the listed serials on, at
+	port 7500 by default. Commits wait for a cut for at most *--pause* (5ms). After a failure, one
+	attempt in 10 s may take *--max-pause* (250ms).
+
+*standby follow* *--config* _FILE_ *--from* _HOST_[:_PORT_],... [*--interval* _TIME_] [*--listen* _ADDRESS_:_PORT_ *--allow* _ID_[:_SERIAL_],...] [*--metrics* _ADDRESS_:_PORT_]
+	Stores a new cut every _TIME_ (1s). *--from* lists all servers of the main site, or a follower that
+	has *--listen*. It exits with 0 when it is stopped or promoted, and with 5 if the main site has lost
+	records that the stored cut has. It retries after other failures.
+
+*standby status* *--config* _FILE_ [*--wait* [*--timeout* _TIME_]]
+	Shows the cut's age, each log's next offset, and what delays a newer cut. It fails unless this host
+	could be promoted. *--wait* first waits for two new cuts with equal offsets, and exits with 4 after
+	_TIME_ (1m). *--json* prints _directory_, _following_, _promoted_, _promotable_, _rounds_, _failures_,
+	_received_bytes_, _delay_ and _cut_. That is null, or has time_ns, age_ns, history, feature_level,
+	from, nodes and logs.
+
+*standby promote* *--config* _FILE_ *--main-is-off*
+	Ends the following for good, and makes the node's data directory from the cut. Later records are
+	lost. It is refused while a server of the main site answers. Then run *recover* with the old nodes as
+	*--lost*. *--json* prints _node_, _drill_, _config_, _data_dir_, _arena_dir_, _socket_, _cut_time_ns_,
+	_logs_ and _lost_.
+
+*standby promote* *--config* _FILE_ *--drill* _DIR_
+	Makes a node for tests in _DIR_, while the following goes on. Use _DIR_/leat.yaml for *recover* and
+	*leatd*. *status* shows _drill_ for that node. It gives no backup, and its keeper only reads the
+	object store.
+
 # DATA DIRECTORIES
 
 These commands work on the data directory of a stopped node.

@@ -11,6 +11,9 @@ test('runbooks', python, args: [files('test_guide.py'), 'operate/operations', 'o
   depends: [leatd, leat, leat_keeper],
   env: environment({'LEAT_SOURCE': meson.project_source_root(), 'LEAT_BUILD': meson.project_build_root()}),
   protocol: 'tap', timeout: 300, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
+test('standby page', python, args: [files('test_guide.py'), 'operate/standby'], depends: [leatd, leat, leat_keeper],
+  env: environment({'LEAT_SOURCE': meson.project_source_root(), 'LEAT_BUILD': meson.project_build_root()}),
+  protocol: 'tap', timeout: 120, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
 test('topics page', python, args: [files('test_guide.py'), 'develop/topics'], depends: [leatd, leat, leat_keeper],
   env: environment({'LEAT_SOURCE': meson.project_source_root(), 'LEAT_BUILD': meson.project_build_root()}),
   protocol: 'tap', timeout: 120, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
