@@ -545,7 +545,7 @@ resumes the wait.
 *cluster* ...
 	Runs a cluster on this host. See *leat-cluster*(1).
 
-*top* [*--listen* [_ADDRESS_]:_PORT_] [*--interval* _TIME_]
+*top* [*--listen* [_ADDRESS_]:_PORT_] [*--interval* _TIME_] [*--standby* _ADDRESS_:_PORT_]
 	Shows the nodes, the links to them, the problems and warnings of *health*, and a row for each
 	topic, plain log and service, the busiest first. It refreshes every _TIME_ (1 s), or less often if the node's
 	answers are long. Arrows, PgUp, PgDn, Home and End scroll, and *q* quits. It reconnects to a
@@ -560,6 +560,10 @@ resumes the wait.
 
 	Running services also have a line with the figures of *service info*, the busiest first. A
 	terminal needs 20 lines for those.
+
+	*--standby* adds a line for a standby site. It takes the IP address and port of a follower's
+	*--metrics*. The JSON then has _standby_, with text, state (ok, behind, damaged, empty or down),
+	and if there is a cut, cut_age_ns and stored_bytes. Any state but ok is also a problem.
 
 	A dash means that there is no such figure, or that it is unknown. A star marks a figure of which
 	a part is unknown. A narrow terminal omits BYTES/S and then REPL LAG, and shortens long names.

@@ -102,6 +102,12 @@ cJSON *top_snapshot(struct top_model *model, const cJSON *view, const cJSON *sta
     return cJSON_CreateNumber((double)cli_json_number(status, "number"));
 }
 
+void top_standby_add(cJSON *snapshot, const struct sockaddr_storage *address)
+{
+    (void)snapshot, (void)address;
+    fail_msg("no test has a standby");
+}
+
 cJSON *top_snapshot_failed(const struct top_model *model, const char *why)
 {
     (void)model;

@@ -108,7 +108,7 @@ _leat() {
     'node drain') options='--end --no-wait --timeout' ;;
     'node prefer') options='--rack --end' ;;
     'node wait') options=--timeout ;;
-    top) options='--listen --interval' ;;
+    top) options='--listen --interval --standby' ;;
     status) options='--log --watch' logs=true ;;
     'session ls' | 'session list' | sessions) options=--log logs=true ;;
     'session close') options=--log ;;

@@ -12,7 +12,8 @@
 #define INTERVAL_MAX_NS (3600 * CLI_SECOND_NS)
 
 static const char help[] =
-    "usage: leat top [--listen [ADDRESS]:PORT] [--interval TIME] [--json]\n"
+    "usage: leat top [--listen [ADDRESS]:PORT] [--interval TIME] [--standby ADDRESS:PORT] "
+    "[--json]\n"
     "                [--socket PATH | --config FILE]\n"
     "\n"
     "Shows the nodes, the links to them, the problems of leat health, and a row for each topic,\n"
@@ -37,6 +38,7 @@ static const char help[] =
     "\n"
     "  --listen [ADDRESS]:PORT  serve a read-only web page instead; the default is 127.0.0.1\n"
     "  --interval TIME          between two refreshes [1s]\n"
+    "  --standby ADDRESS:PORT   also show a standby site, from the --metrics of its follower\n"
     "\n"
     "examples:\n"
     "  leat top\n"
@@ -109,11 +111,13 @@ int cli_top(int count, char **arguments)
     static struct cli_common common = {.name = "top", .help = help};
     static struct top_model model;
     struct sockaddr_storage address;
-    const char *endpoint = NULL;
+    static struct sockaddr_storage follower;
+    const char *endpoint = NULL, *standby = NULL;
     uint64_t interval_ns = CLI_SECOND_NS;
     const struct cli_option options[] = {{"listen", CLI_TEXT, &endpoint, NULL},
+                                         {"standby", CLI_TEXT, &standby, NULL},
                                          {"interval", CLI_SECONDS, &interval_ns, NULL}};
-    int exit_code = cli_read(&common, options, 2, count, arguments);
+    int exit_code = cli_read(&common, options, 3, count, arguments);
     if (common.done)
         return exit_code;
     exit_code = cli_operands_at_most(&common, 0, "only options");
@@ -124,7 +128,12 @@ int cli_top(int count, char **arguments)
     if (endpoint && !listen_parse(endpoint, &address))
         return cli_usage(&common, "--listen is '%s', expected PORT, :PORT or ADDRESS:PORT",
                          endpoint);
+    if (standby && !listen_parse(standby, &follower))
+        return cli_usage(
+            &common, "--standby is '%s', expected an IP address and a port, such as 10.1.0.1:9470",
+            standby);
     top_model_init(&model, &common, interval_ns);
+    model.standby = standby ? &follower : NULL;
     if (endpoint)
         return top_web(&model, &address);
     return common.json || !isatty(STDOUT_FILENO) ? top_once(&model) : top_terminal(&model);

@@ -129,7 +129,8 @@ function draw(snapshot) {
   fill("verdict", [verdict]);
   fill("problems", lines.map(({ problem, text }) => element("li", "", element("b", "", problem), " ", text)));
   if (snapshot.error) return;
-  fill("source", [`${plural(snapshot.nodes.length, "node")} and ${plural(snapshot.logs, "log")}, seen from node ${snapshot.node}`]);
+  const standby = snapshot.standby ? `; standby site: ${snapshot.standby.text}` : "";
+  fill("source", [`${plural(snapshot.nodes.length, "node")} and ${plural(snapshot.logs, "log")}, seen from node ${snapshot.node}${standby}`]);
   fill("charts", CHARTS.map((each) => card(snapshot, each)));
   fill("nodes", snapshot.nodes.map((node) => nodeRow(node, snapshot.node)));
   drawRows(snapshot);

@@ -8,6 +8,7 @@
  *   top_figures.c   rates, latency and replication lag, from the node's status and the leaders
  *   top_readers.c   the lag of services, groups and consumers
  *   top_snapshot.c  the model as JSON, which is all that a view sees
+ *   top_standby.c   adds a standby site to that
  *   top_text.c      a snapshot as lines of text
  *   top_terminal.c  those lines on ncurses
  *   top_web.c       the web page: page.html, page.css and page.js
@@ -122,7 +123,8 @@ struct top_point {
 struct top_model {
     const struct cli_common *common;
     uint64_t interval_ns;
-    uint64_t answer_ns; /* how long the node took at the last refresh */
+    const struct sockaddr_storage *standby; /* a follower's metrics; NULL: none */
+    uint64_t answer_ns;                     /* how long the node took at the last refresh */
     uint64_t catalogue_version;
     struct top_table table;
     uint64_t incarnation; /* of the node, at the last refresh */
@@ -177,6 +179,11 @@ cJSON *top_snapshot(struct top_model *model, const cJSON *view, const cJSON *sta
                     const cJSON *report);
 /* A snapshot without nodes and rows, whose "error" is `why`. */
 cJSON *top_snapshot_failed(const struct top_model *model, const char *why);
+
+/* ---- top_standby.c ---- */
+
+/* Asks the follower, and adds "standby". Any state but "ok" is also one of the problems. */
+void top_standby_add(cJSON *snapshot, const struct sockaddr_storage *address);
 
 /* ---- top_collect.c ---- */
 

@@ -96,6 +96,8 @@ static cJSON *model_take(struct top_model *model, const cJSON *view, cJSON *stat
     compaction_check(model, view, report);
     top_history_add(model);
     cJSON *snapshot = top_snapshot(model, view, status, report);
+    if (model->standby)
+        top_standby_add(snapshot, model->standby);
     cJSON_Delete(model->peers);
     model->peers = cJSON_CreateObject();
     cJSON_AddItemToObject(model->peers, "peers",

@@ -80,6 +80,9 @@ void top_text_title(const cJSON *snapshot, const struct top_output *output)
              cli_json_number(snapshot, "node"), cli_json_number(snapshot, "logs"),
              cell(total, "records_per_second", UNIT_COUNT, cells[0]),
              cell(total, "bytes_per_second", UNIT_BYTES, cells[1]));
+    const cJSON *standby = member(snapshot, "standby");
+    if (standby)
+        line_put(output, TOP_PLAIN, "standby site: %s", cli_json_string(standby, "text"));
 }
 
 void top_text_problems(const cJSON *snapshot, const struct top_output *output)
