@@ -155,7 +155,10 @@ static int attempt_judge(struct standby_session *session, int rc)
     if (rc == LEAT_EPERM)
         return standby_fail(session->error, rc,
                             "its node gives no cut: leat standby serve must run as the node's user "
-                            "or root, and not beside a drill");
+                            "or root");
+    if (rc == LEAT_ECONFIG)
+        return standby_fail(session->error, rc,
+                            "its node belongs to a drill, and gives no cut: follow the main site");
     return rc == LEAT_OK ? rc : standby_fail_node(session, rc);
 }
 
