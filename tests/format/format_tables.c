@@ -45,6 +45,7 @@ struct table {
 #include "fields_link.h"
 #include "fields_membership.h"
 #include "fields_sealed.h"
+#include "fields_standby.h"
 #include "fields_topics.h"
 #include "fields_txn.h"
 #include "numbers.h"
@@ -151,6 +152,11 @@ static const struct table tables[] = {
     TABLE(leat_tier_range),
     TABLE(image_head),
     TABLE(image_manifest),
+    TABLE(standby_cut),
+    TABLE(standby_node),
+    TABLE(standby_log),
+    TABLE(standby_greeting),
+    TABLE(standby_range),
 };
 #define TABLE_COUNT (sizeof(tables) / sizeof(tables[0]))
 

@@ -54,6 +54,7 @@ fuzz_targets += {
            'includes': [fuzz_node_private, inc_node]},
   'handshake': {'sources': seal_rig_sources, 'deps': seal_rig_deps,
                 'includes': [fuzz_node_private, include_directories('../node')]},
+  'standby': {'sources': standby_pure_sources, 'deps': base_dep, 'includes': include_directories('../../tools/cli')},
   'certificate': {'deps': [crypto_dep, base_dep]},
   'journal': fuzz_storage,
   'votes': fuzz_storage,

@@ -10,6 +10,7 @@ import struct
 import subprocess
 import threading
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -32,7 +33,8 @@ def issue(folder: str, cluster_id: str, *ids: int, serial: int = SERIAL) -> None
 
 
 def security(folder: str, node_id: int) -> str:
-    return f"security: {{ca: {folder}/ca.crt, certificate: {folder}/node{node_id}.crt, key: {folder}/node{node_id}.key}}\n"
+    stem = f"{folder}/node{node_id}"
+    return f"security: {{ca: {folder}/ca.crt, certificate: {stem}.crt, key: {stem}.key}}\n"
 
 
 def found(cluster: Cluster) -> Node:
@@ -239,7 +241,7 @@ class Gate:
             with contextlib.suppress(OSError):
                 caller = self.listener.accept()[0]
                 self.near = Link(*self.shown, caller, version=self.version)
-                with contextlib.closing(self.near), contextlib.closing(Link(self.server.cluster.dir, 101, self.server)) as far:
+                with closing(self.near), closing(Link(self.server.cluster.dir, 101, self.server)) as far:
                     while True:
                         self.exchange(far)
 

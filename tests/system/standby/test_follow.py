@@ -2,18 +2,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """leat standby follow and status. A test's name begins with the rule that it needs."""
 import fcntl
+import json
 import os
 import shutil
 import struct
 import sys
+from pathlib import Path
 
 import folders  # noqa: F401
 from cluster import LEAT, check, must_run, run_tests, skip_unless_root
 from fake_store import FakeStore
 from members import MIB, ask, create, run, settings, until
 from objects import Keeper
-from sites import (CUT, FRAMES, HISTORY_AT, LEVEL_AT, LOG_BYTES, LOGS_AT, RANGE, READ, START_AT, Gate, Host, Server, found,
-                   is_whole, node_content, patched, sealed, small_disk)
+from sites import (CUT, FRAMES, HISTORY_AT, LEVEL_AT, LOG_BYTES, LOGS_AT, RANGE, READ, START_AT, Gate, Host, Server,
+                   found, is_whole, issue, node_content, patched, sealed, small_disk)
 from test_backup import append, append_mib, remove, trim_all
 from test_owners import same
 from test_tiering import dropped, tiered
@@ -135,12 +137,13 @@ def spoiled_rounds(cluster):
     gate.change = break_after_two_pieces
     host.follow(gate)
     until(lambda: len(starts) >= 2, "a second round")
+    check(host.stored() == before, "a spoiled round has stored its cut")
     check(starts[1] >= MIB, f"the second round begins at {starts}")
     host.kill()
     count = len(starts) + 1  # one more may be under way
     host.follow(gate)
     until(lambda: len(starts) > count, "a round after the restart")
-    same((set(starts[1:]), host.stored()), ({starts[1]}, before))
+    check(set(starts[1:]) == {starts[1]}, f"the restart has lost progress: {starts}")
     gate.open()
     row = host.catch_up()["a"]
     node.stop()
@@ -157,7 +160,8 @@ def failed_flush(cluster):
         before = host.stored()
         append(node, "default", ["more"])
         append_mib(node, "default", mib)
-        host.follow(server, enter=("strace", "-D", "-o", os.devnull, "-P", host.dir / name, "-e", "inject=fdatasync:error=EIO"))
+        failing = "strace", "-D", "-o", os.devnull, "-P", host.dir / name, "-e", "inject=fdatasync:error=EIO"
+        host.follow(server, enter=failing)
         host.is_delayed(f"cannot flush {host.dir / name}: Input/output error")
         host.kill()
         check(host.stored() == before, f"a cut whose {name} is not flushed")
@@ -201,8 +205,9 @@ def full_disk(cluster):
     with small_disk(host, 4):
         host.follow(server)
         until((host.dir / "cut").exists, "the first cut")
+        host.stop()  # a cut within these appends could fill the disk by itself
         append_mib(node, "default", 5)
-        host.is_delayed("No space left on device: free some space")
+        host.follow(server).is_delayed("No space left on device: free some space")
         check("No space left" in host.status()["delay"], "status on the full disk")
         host.stop()
         is_whole(host)
@@ -349,7 +354,20 @@ def damaged_files(cluster):
     host.follow(server).ends(5, "follow into a new directory")
 
 
+def format_1(cluster):
+    fixture = Path(__file__).resolve().parents[2] / "compat/standby1"
+    expected = json.loads((fixture / "expected.json").read_text())
+    cluster.uuid = expected["cluster"]
+    issue(cluster.dir, cluster.uuid, 101, 102)
+    must_run("tar", "--no-same-owner", "-xf", fixture / "directory.tar.xz", "-C", cluster.dir)
+    host = Host(cluster)
+    cut = host.status(code=0)["cut"]
+    same({key: cut[key] for key in expected["cut"]}, expected["cut"])
+    is_whole(host)
+
+
 TESTS = [
+    ("a directory of format 1 opens", format_1, settings(0)),
     ("two hosts get the main site's bytes", two_hosts, settings(1)),
     ("frames are longer than a piece", large_frames,
      settings(1) | {"segment": "16MiB", "arena": "32MiB", "window": "8MiB", "largest_entry": "3MiB"}),

@@ -13,7 +13,7 @@ import time
 import folders  # noqa: F401
 from cluster import LEAT, check, run_tests
 from control_relay import ATTEMPT_AT, Relay
-from members import MIB, ask, create, next_address, run, settings, until
+from members import MIB, ask, create, lead, next_address, run, settings, until
 from sites import DONE, END, RANGE, READ, TAKE, Gate, Host, Link, Server, found, issue, security
 from test_backup import append, append_mib
 from test_backup_cut import has_first_segment, overtake
@@ -78,11 +78,14 @@ def holds_expire(cluster):
 def pauses(cluster):
     one = found(cluster)
     create(one, "far", on=[3])
+    lead(one, 0)
     cluster.nodes[2].kill()
     with (watch := Watch(one)).front() as front:
         server = Server(one, "--socket", front.socket, "--max-pause", "40ms")
-        host = Host(cluster).follow(server)
-        until(lambda: len(watch.attempts()) >= 12, "twelve attempts")
+        other, began = Server(cluster.nodes[1]), time.monotonic()
+        host = Host(cluster).follow(server, other)
+        until(lambda: len(watch.attempts()) >= 12 and host.metric("failures_total") >= 2, "two rounds")
+        check(not other.metric("server_attempts_total") or time.monotonic() - began > 10, "a second server's pauses")
         host.stop()
         server.stop()
     attempts = watch.attempts()
@@ -119,7 +122,8 @@ def refused_followers(cluster):
     for name in "ca.crt", "ca.key":
         shutil.copy(f"{cluster.dir}/{name}", old)
     issue(old, cluster.uuid, 101, serial=4)
-    for node_id, folder, text in (102, None, "add node 102 to its --allow"), (101, foreign, "unknown ca"), (101, old, "revoked"):
+    for node_id, folder, text in ((102, None, "add node 102 to its --allow"), (101, foreign, "unknown ca"),
+                                  (101, old, "revoked")):
         host = Host(cluster, node_id, folder).follow(server)
         host.is_delayed(text)
         host.stop()
@@ -164,8 +168,10 @@ def own_replicas(cluster):
     logs = {node: create(one, f"on{node.id}", on=[node.id]) for node in cluster.nodes}
     for node, log in logs.items():
         append(node, log, ["only here"])
-    until(lambda: all((node.state(log) is None) != (node is holder) for node in cluster.nodes for holder, log in logs.items()),
-          "each log to be on one node")
+
+    def copies():
+        return [[other.id for other in cluster.nodes if other.state(log)] for log in logs.values()]
+    until(lambda: copies() == [[1], [2], [3]], "each log to be on one node")
     servers = [Server(node) for node in cluster.nodes]
     host = Host(cluster).follow(*servers[:2])
     host.is_delayed("no server has a replica of log 'on3': run leat standby serve beside node 3")
@@ -173,8 +179,9 @@ def own_replicas(cluster):
     same([row["next_offset"] for row in host.follow(*servers).catch_up().values()], [0, 0, 1, 1, 1])
     same(sum(server.metric("server_read_failures_total") for server in servers), 0)
     with contextlib.closing(Link(cluster.dir, 102, servers[0])) as link:
-        check(b"node 1 has no replica" in link.ask(READ, RANGE.pack(logs[cluster.nodes[1]], 0, 512, 0))[1], "the refusal")
-    same([node.id for node in cluster.nodes for holder, log in logs.items() if node is not holder and node.state(log)], [])
+        answer = link.ask(READ, RANGE.pack(logs[cluster.nodes[1]], 0, 512, 0))
+    check(b"node 1 has no replica" in answer[1], "the refusal")
+    same(copies(), [[1], [2], [3]])
 
 
 def failing_nodes(cluster):
@@ -209,7 +216,8 @@ def bad_input(cluster):
             ("follow --from a --interval 0", 2, "10ms to 1m"), ("follow --from a --allow 102", 2, "needs --listen"),
             (f"status --config {host.config}", 1, "does not exist"),
             (f"status --config {host.config} --dir {cluster.dir}", 1, "has no cut yet")):
-        done = subprocess.run([LEAT, "standby", *words.split()], capture_output=True, text=True, timeout=60, check=False)
+        done = subprocess.run([LEAT, "standby", *words.split()], capture_output=True, text=True, timeout=60,
+                              check=False)
         check(done.returncode == code and text in done.stderr, f"{words}: exit {done.returncode}: {done.stderr}")
 
 

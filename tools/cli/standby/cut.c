@@ -64,7 +64,8 @@ int standby_cut_check(const void *bytes, size_t length_bytes, const char **ret_w
     if (length_bytes < sizeof(*cut) || cut->log_count == 0 || cut->log_count > LEAT_LOGS_MAX ||
         length_bytes != standby_cut_bytes(cut))
         return refuse(LEAT_ECORRUPT, "its length is wrong", ret_why);
-    if (cut->feature_level > LEAT_FEATURE_LEVEL_MAX) /* SB13 */
+    /* A node of this release could not run it (SB13). */
+    if (cut->feature_level > LEAT_FEATURE_LEVEL_MAX)
         return refuse(LEAT_EVERSION,
                       "its feature level is of a later release: upgrade Leat on this host",
                       ret_why);

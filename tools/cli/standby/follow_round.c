@@ -16,7 +16,7 @@
     "The stored cut is whole, and can be promoted. To follow the main site as it is now, name a "  \
     "new directory"
 
-/* ---- SB5 ---- */
+/* ---- a cut must continue the stored one (SB5) ---- */
 
 static int stop_for_log(struct follower *follower, const struct standby_log *log, const char *what)
 {
@@ -84,7 +84,7 @@ static int chains_judge(struct follower *follower, int rc)
     return rc;
 }
 
-/* ---- SB2 ---- */
+/* ---- a cut is stored when its frames are flushed (SB2) ---- */
 
 /* The file may have been replaced although its directory was not flushed. Then nobody knows which
  * cut a power cut leaves, and so which segments are needed. */
@@ -159,7 +159,7 @@ int follow_round(struct follower *follower)
          standby_link_flush(link) != LEAT_OK))
         standby_link_close(link);
     if (rc == FOLLOW_UNCHANGED)
-        follower->chosen = (follower->chosen + 1) % follower->server_count;
+        follow_servers_next(follower);
     if (rc != LEAT_OK)
         return rc;
     follower->state.delay[0] = 0;

@@ -2,10 +2,12 @@
  *
  * The follower's links. See follower.h.
  */
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/compare.h"
 #include "standby/follower.h"
 
 #define CONNECT_NS (3 * STANDBY_SECOND_NS)
@@ -105,6 +107,10 @@ int follow_server_fail(struct follower *follower, struct follow_server *server, 
 int follow_server_open(struct follower *follower, struct follow_server *server)
 {
     server->link.until_ns = follower->round_until_ns;
+    /* A server sends nothing unasked. So it has closed the link, as it does with an unused one. */
+    if (server->link.socket >= 0 &&
+        poll(&(struct pollfd){server->link.socket, POLLIN, 0}, 1, 0) > 0)
+        standby_link_close(&server->link);
     if (server->link.socket >= 0)
         return LEAT_OK;
     if (standby_now_ns() < server->retry_ns)
@@ -127,7 +133,8 @@ void follow_servers_judge(struct follower *follower)
 
 /* ---- cuts ---- */
 
-static int cut_accept(struct follow_server *server, const struct standby_message *message,
+static int cut_accept(const struct follower *follower, struct follow_server *server,
+                      const struct standby_message *message, uint64_t time_ns,
                       struct standby_cut **ret_cut)
 {
     char *error = server->link.error;
@@ -143,6 +150,10 @@ static int cut_accept(struct follow_server *server, const struct standby_message
     if (!(*ret_cut = malloc(server->cut_bytes)))
         return standby_fail(error, LEAT_ENOMEM, "no memory for its cut");
     memcpy(*ret_cut, server->cut, server->cut_bytes);
+    if (!server->is_follower) {
+        (*ret_cut)->time_ns = time_ns;
+        (void)strncpy((*ret_cut)->from, follower->from, STANDBY_FROM_BYTES - 1);
+    }
     return LEAT_OK;
 }
 
@@ -151,7 +162,7 @@ static int server_take(struct follower *follower, struct follow_server *server,
 {
     struct standby_message message;
     uint64_t after_ns = follower->stored ? follower->stored->time_ns : 0;
-    uint64_t asked_ns = leat_now_ns(CLOCK_REALTIME);
+    uint64_t time_ns = larger(leat_now_ns(CLOCK_REALTIME), after_ns + 1);
     int rc = follow_server_open(follower, server);
     if (rc != LEAT_OK)
         return rc;
@@ -160,13 +171,25 @@ static int server_take(struct follower *follower, struct follow_server *server,
         return follow_server_fail(follower, server, rc);
     if (message.error != LEAT_OK)
         return FOLLOW_FAIL(follower, message.error, "%s: %s", server->name, message.text);
-    if ((rc = cut_accept(server, &message, ret_cut)) != LEAT_OK)
+    if ((rc = cut_accept(follower, server, &message, time_ns, ret_cut)) != LEAT_OK)
         return follow_server_fail(follower, server, rc);
-    if (!server->is_follower) {
-        (*ret_cut)->time_ns = asked_ns > after_ns ? asked_ns : after_ns + 1;
-        (void)strncpy((*ret_cut)->from, follower->from, STANDBY_FROM_BYTES - 1);
-    }
     return LEAT_OK;
+}
+
+void follow_servers_next(struct follower *follower)
+{
+    follower->chosen = follower->chosen + 1 < follower->server_count ? follower->chosen + 1 : 0;
+    follower->chosen_until_ns = 0;
+}
+
+/* SB8: each server has its own allowance of pauses. So one that has paused the cluster in vain
+ * stays the chosen one for a while. */
+static void attempts_note(struct follower *follower)
+{
+    if (follower->chosen_until_ns == 0)
+        follower->chosen_until_ns = standby_now_ns() + RETRY_NS;
+    else if (standby_now_ns() >= follower->chosen_until_ns)
+        follow_servers_next(follower);
 }
 
 int follow_servers_take(struct follower *follower, struct standby_cut **ret_cut)
@@ -174,13 +197,17 @@ int follow_servers_take(struct follower *follower, struct standby_cut **ret_cut)
     int first = LEAT_OK;
     for (uint32_t tried = 0; tried < follower->server_count; tried++) {
         int rc = server_take(follower, &follower->servers[follower->chosen], ret_cut);
-        if (rc == LEAT_OK)
+        if (rc == LEAT_OK) {
+            follower->chosen_until_ns = 0;
             return rc;
+        }
         first = first == LEAT_OK ? rc : first;
-        follower->chosen = (follower->chosen + 1) % follower->server_count;
-        if (rc == LEAT_EAGAIN) /* SB8: it has paused the cluster in vain */
+        if (rc == LEAT_EAGAIN) {
+            attempts_note(follower);
             return first;
+        }
+        follow_servers_next(follower);
     }
-    follower->chosen = (follower->chosen + 1) % follower->server_count; /* each gets its line */
+    follow_servers_next(follower); /* so that each one's failure is told in turn */
     return first;
 }

@@ -56,14 +56,15 @@ struct follower {
     struct standby_directory directory;
     struct follow_server *servers;
     uint32_t server_count;
-    uint32_t chosen; /* the server that is asked for cuts */
+    uint32_t chosen;          /* the server that is asked for cuts */
+    uint64_t chosen_until_ns; /* although its attempts fail; 0: they do not */
 
     struct standby_cut *stored; /* NULL: none */
     struct standby_cut *target; /* of the last round; NULL: there was none */
     struct follow_copy *copies; /* for each log of `target` */
     bool needs_sweep;           /* a deleted log may have a directory */
     bool has_new_logs;          /* the directory itself is not flushed */
-    bool must_stop;             /* SB5 */
+    bool must_stop;             /* no later round can store a cut safely (SB5) */
     uint64_t round_until_ns;
     struct standby_walk walk; /* for resuming */
     struct follow_scrub scrub;
@@ -92,6 +93,8 @@ int follow_server_open(struct follower *follower, struct follow_server *server);
 int follow_server_fail(struct follower *follower, struct follow_server *server, int rc);
 /* Closes the links to servers that the stored cut has removed or revoked. */
 void follow_servers_judge(struct follower *follower);
+/* Makes the next server the chosen one. */
+void follow_servers_next(struct follower *follower);
 /* Gets a cut from the first server that gives one, and makes that the chosen one. The caller frees
  * the cut. */
 int follow_servers_take(struct follower *follower, struct standby_cut **ret_cut);
@@ -107,7 +110,7 @@ int follow_copy(struct follower *follower);
 int follow_aim(struct follower *follower, struct standby_cut *cut);
 /* Gives up what a log has beyond the stored cut. */
 void follow_reset(struct follower *follower, uint32_t index);
-/* SB4 */
+/* A start never goes back, and a copy that it overtakes begins again there (SB4). */
 void follow_raise_start(struct follow_copy *copy, uint64_t start_pos);
 /* Where a tiered log may begin, by a verified BASE frame. 0 for other logs. */
 uint64_t follow_local_start(const uint8_t *frame);

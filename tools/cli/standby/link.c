@@ -181,7 +181,7 @@ int standby_credentials(const struct leat_config *config, struct leat_credential
 {
     const struct leat_credential_files files = {
         config->security.ca, {config->security.certificate, config->security.key}};
-    if (!leat_config_is_secure(config)) /* SB11 */
+    if (!leat_config_is_secure(config))
         return standby_fail(error, LEAT_ECONFIG,
                             "a standby's link needs TLS, and %s has no security.ca: see leat cert "
                             "--help",

@@ -145,7 +145,7 @@ static int message_answer(struct standby_session *session)
 
 /* ---- sessions ---- */
 
-/* SB11 */
+/* Accepts only the listed ids, from the listed serials on (SB11). */
 static int session_admit(struct standby_session *session, uint32_t *ret_id)
 {
     const struct standby_server *server = &standby_server;

@@ -162,7 +162,7 @@ static int attempt_judge(struct standby_session *session, int rc)
     return rc == LEAT_OK ? rc : standby_fail_node(session, rc);
 }
 
-/* SB8 */
+/* The long pause is rare, and a rest follows each attempt (SB8). */
 static int attempt_make(struct standby_session *session)
 {
     uint64_t began_ns = standby_now_ns(), pause_ns = standby_cuts.pause_ns;
