@@ -146,19 +146,6 @@ int cluster_request_open_node(struct cluster_request *request, unsigned *ret_ind
     return cli_usage(&request->common, "no node '%s', expected one of %s", text, ids);
 }
 
-int cluster_refuse_unmanaged(const struct cluster *cluster, uint64_t nodes)
-{
-    char path[CLUSTER_PATH_BYTES];
-    for (unsigned i = 0; i < cluster->node_count; i++) {
-        if ((nodes >> i & 1) && cluster_is_unmanaged(cluster, i))
-            return cli_fail(CLI_FAILED, LEAT_EINUSE,
-                            "%s: %s is used by a process that leat cluster did not start here: "
-                            "stop that process yourself",
-                            cluster->command, cluster_data_path(cluster, i, path));
-    }
-    return CLI_OK;
-}
-
 int cluster_request_start(const struct cluster_request *request, uint64_t nodes)
 {
     const struct cluster *cluster = &request->cluster;
@@ -186,6 +173,12 @@ static int put_node_result(const struct cluster_request *request, unsigned index
     char text[64];
     snprintf(text, sizeof(text), "node %" PRIu32 " %s", request->cluster.node_ids[index], result);
     return cli_operated(&request->common, LEAT_OK, text);
+}
+
+static int sites_remove(const struct cluster *cluster)
+{
+    int exit_code = cluster_standby_remove(cluster);
+    return exit_code == CLI_OK ? cluster_remove_files(cluster) : exit_code;
 }
 
 /* ---- up ---- */
@@ -282,7 +275,7 @@ static int up_open(struct cluster_request *request, const struct wish *wish)
     exit_code =
         cluster_refuse_unmanaged(cluster, cluster_all(cluster)); /* an earlier up or purge died */
     if (exit_code == CLI_OK)
-        exit_code = cluster_remove_files(cluster);
+        exit_code = sites_remove(cluster);
     return exit_code == CLI_OK ? up_create(cluster, wish) : exit_code;
 }
 
@@ -413,9 +406,12 @@ int cli_cluster_up(int count, char **arguments)
         exit_code = up_start(&request);
     if (exit_code == CLI_OK && !no_start)
         exit_code = cluster_gateways_start(&request.cluster, request.timeout_ns);
+    if (exit_code == CLI_OK && !no_start)
+        exit_code = cluster_standby_start(&request.cluster, request.timeout_ns);
     if (exit_code != CLI_OK)
         return exit_code;
-    cluster_put_status(&request.cluster, request.common.json);
+    cluster_put_status(&request.cluster, cluster_standby_status(&request.cluster),
+                       request.common.json);
     if (!request.common.json)
         up_put_next(&request.cluster, !no_start);
     return CLI_OK;
@@ -433,7 +429,10 @@ int cli_cluster_status(int count, char **arguments)
     exit_code = cluster_load(&request.cluster);
     if (exit_code != CLI_OK)
         return exit_code;
-    return cluster_put_status(&request.cluster, request.common.json) ? CLI_OK : CLI_UNREACHABLE;
+    return cluster_put_status(&request.cluster, cluster_standby_status(&request.cluster),
+                              request.common.json)
+               ? CLI_OK
+               : CLI_UNREACHABLE;
 }
 
 int cli_cluster_start(int count, char **arguments)
@@ -457,6 +456,8 @@ int cli_cluster_start(int count, char **arguments)
     exit_code = runs ? CLI_OK : cluster_request_start(&request, UINT64_C(1) << index);
     if (exit_code == CLI_OK)
         exit_code = cluster_gateways_start(&request.cluster, request.timeout_ns);
+    if (exit_code == CLI_OK)
+        exit_code = cluster_standby_start(&request.cluster, request.timeout_ns);
     if (exit_code != CLI_OK)
         return exit_code;
     return put_node_result(&request, index, runs ? "is already running" : "started");
@@ -500,7 +501,7 @@ static int down_purge(struct cluster *cluster)
 {
     cluster->complete = false;
     (void)cluster_save(cluster); /* on a full disk, deleting must still work */
-    int exit_code = cluster_remove_files(cluster);
+    int exit_code = sites_remove(cluster);
     if (exit_code == CLI_OK && cluster->made_dir && rmdir(cluster->dir) != 0)
         cli_say(CLI_OK, "%s: kept %s: %s", cluster->command, cluster->dir,
                 errno == ENOTEMPTY ? "it holds other files" : strerror(errno));

@@ -124,7 +124,6 @@ int cluster_request_open(struct cluster_request *request);
 int cluster_request_open_node(struct cluster_request *request, unsigned *ret_index);
 /* Starts the stopped nodes of a set. If one of them fails, they are all stopped again. */
 int cluster_request_start(const struct cluster_request *request, uint64_t nodes);
-int cluster_refuse_unmanaged(const struct cluster *cluster, uint64_t nodes);
 
 /* ---- cluster_change.c ---- */
 
@@ -221,6 +220,7 @@ int cluster_process_stop(const struct cluster *cluster, const struct cluster_pro
 pid_t cluster_pid(const struct cluster *cluster, unsigned index);
 /* True if a process that `leat cluster` did not start uses the node's data directory. */
 bool cluster_is_unmanaged(const struct cluster *cluster, unsigned index);
+int cluster_refuse_unmanaged(const struct cluster *cluster, uint64_t nodes);
 /* The set of nodes that run, whoever started them. */
 uint64_t cluster_running(const struct cluster *cluster);
 int cluster_spawn(const struct cluster *cluster, unsigned index);
@@ -265,8 +265,8 @@ int cluster_standby_start(const struct cluster *cluster, uint64_t timeout_ns);
 /* Stops the follower. With `purges`, it fails while the promoted node runs. */
 int cluster_standby_stop(const struct cluster *cluster, bool purges);
 int cluster_standby_remove(const struct cluster *cluster);
-void cluster_standby_add_status(const struct cluster *cluster, cJSON *root);
-void cluster_standby_put_status(const struct cluster *cluster);
+/* For cluster_put_status(). */
+cJSON *cluster_standby_status(const struct cluster *cluster);
 
 /* ---- cluster_status.c ---- */
 
@@ -279,7 +279,8 @@ int cluster_wait_started(const struct cluster *cluster, uint64_t nodes, uint64_t
 /* Waits until every log with a running majority has a leader, and its running replicas have caught
  * up. Returns at once if log 0 has no running majority. */
 int cluster_wait_serving(const struct cluster *cluster, uint64_t timeout_ns);
-/* Prints the table or the JSON object. Returns true if the default log has a leader. */
-bool cluster_put_status(const struct cluster *cluster, bool json);
+/* Prints the table or the JSON object, and deletes `standby`, which may be NULL. Returns true if
+ * the default log has a leader. */
+bool cluster_put_status(const struct cluster *cluster, cJSON *standby, bool json);
 
 #endif

@@ -346,6 +346,8 @@ static int join_command(struct cluster_request *request, bool replaces, int coun
         exit_code = cluster_join(request, old_id, is_client, rack, &id);
     if (exit_code == CLI_OK)
         exit_code = cluster_gateways_start(&request->cluster, request->timeout_ns);
+    if (exit_code == CLI_OK)
+        exit_code = cluster_standby_start(&request->cluster, request->timeout_ns);
     if (exit_code != CLI_OK)
         return exit_code;
     if (replaces)

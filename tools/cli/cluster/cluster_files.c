@@ -135,7 +135,7 @@ int cluster_remove_node(const struct cluster *cluster, unsigned index)
 int cluster_remove_files(const struct cluster *cluster)
 {
     char runtime[CLUSTER_RUNTIME_BYTES], owner[CLUSTER_DIR_BYTES], path[CLUSTER_PATH_BYTES];
-    int exit_code = cluster_standby_remove(cluster);
+    int exit_code = CLI_OK;
     for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++)
         exit_code = remove_node(cluster, i);
     for (unsigned i = 0; i < 2 && cluster->encrypted && exit_code == CLI_OK; i++)

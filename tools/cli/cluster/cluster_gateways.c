@@ -212,7 +212,7 @@ int cluster_gateways_start(const struct cluster *cluster, uint64_t timeout_ns)
         for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++)
             exit_code = nodes >> i & 1 ? gateway_await(cluster, i, kind, deadline_ns) : CLI_OK;
     }
-    return exit_code == CLI_OK ? cluster_standby_start(cluster, timeout_ns) : exit_code;
+    return exit_code;
 }
 
 /* ---- printing ---- */

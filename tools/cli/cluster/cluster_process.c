@@ -59,6 +59,19 @@ bool cluster_is_unmanaged(const struct cluster *cluster, unsigned index)
     return pid < 0 || (pid == 0 && leat_storage_is_in_use(cluster_data_path(cluster, index, path)));
 }
 
+int cluster_refuse_unmanaged(const struct cluster *cluster, uint64_t nodes)
+{
+    char path[CLUSTER_PATH_BYTES];
+    for (unsigned i = 0; i < cluster->node_count; i++) {
+        if ((nodes >> i & 1) && cluster_is_unmanaged(cluster, i))
+            return cli_fail(CLI_FAILED, LEAT_EINUSE,
+                            "%s: %s is used by a process that leat cluster did not start here: "
+                            "stop that process yourself",
+                            cluster->command, cluster_data_path(cluster, i, path));
+    }
+    return CLI_OK;
+}
+
 uint64_t cluster_running(const struct cluster *cluster)
 {
     uint64_t nodes = 0;

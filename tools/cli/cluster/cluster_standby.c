@@ -236,20 +236,15 @@ const char *cluster_standby_config(const struct cluster *cluster, char path[CLUS
     return site_path(cluster, ".yaml", path);
 }
 
-void cluster_standby_add_status(const struct cluster *cluster, cJSON *root)
+cJSON *cluster_standby_status(const struct cluster *cluster)
 {
     char path[CLUSTER_PATH_BYTES];
     if (!cluster->has_standby)
-        return;
-    cJSON *standby = cJSON_AddObjectToObject(root, "standby");
+        return NULL;
+    cJSON *standby = cJSON_CreateObject();
     cli_add_number(standby, "node", STANDBY_ID);
     cJSON_AddStringToObject(standby, "state", standby_state(cluster));
     cJSON_AddStringToObject(standby, "config", site_path(cluster, ".yaml", path));
     cJSON_AddStringToObject(standby, "log_file", site_path(cluster, ".log", path));
-}
-
-void cluster_standby_put_status(const struct cluster *cluster)
-{
-    if (cluster->has_standby)
-        printf("\nstandby: node %u, %s\n", STANDBY_ID, standby_state(cluster));
+    return standby;
 }

@@ -312,7 +312,7 @@ static bool snapshot_has_disk_threads(const struct snapshot *snapshot)
     return false;
 }
 
-bool cluster_put_status(const struct cluster *cluster, bool json)
+bool cluster_put_status(const struct cluster *cluster, cJSON *standby, bool json)
 {
     struct snapshot now;
     uint64_t running = cluster_running(cluster);
@@ -331,7 +331,8 @@ bool cluster_put_status(const struct cluster *cluster, bool json)
     for (unsigned i = 0; i < cluster->node_count; i++)
         cJSON_AddItemToArray(rows, status_row(cluster, i, running >> i & 1, now.nodes[i], view));
     cJSON_Delete(view);
-    cluster_standby_add_status(cluster, root);
+    if (standby)
+        cJSON_AddItemToObject(root, "standby", standby);
     bool has_disk_threads = snapshot_has_disk_threads(&now);
     snapshot_clear(&now);
     if (json) {
@@ -350,7 +351,9 @@ bool cluster_put_status(const struct cluster *cluster, bool json)
         printf("no leader.\n\n");
     status_put_table(root);
     cluster_gateways_put_status(cluster);
-    cluster_standby_put_status(cluster);
+    if (standby)
+        printf("\nstandby: node %" PRIu64 ", %s\n", cli_json_number(standby, "node"),
+               cli_json_string(standby, "state"));
     if (has_disk_threads)
         puts("\nDisk writes use threads instead of io_uring: equally durable, but may be slower.");
     cJSON_Delete(root);
