@@ -67,9 +67,7 @@ static void notes_take(struct cut_table *cuts, const struct leat_wire_cut *asked
 {
     struct log_table *logs = cuts->logs;
     struct cut_notes *notes = &cuts->notes;
-    struct leat_hold everything = {0};
-    memset(everything.logs, 0xff, sizeof(everything.logs));
-    holds_set(logs, asked->backup_id, &everything);
+    holds_begin(logs, asked->backup_id, asked->attempt);
     if (notes->state == NOTES_PAUSED)
         notes_resume(cuts, NOTES_RESUMED);
     notes->state = NOTES_PAUSED;

@@ -127,6 +127,7 @@ struct node_tail {
 
 /* Retention's checkpoints of the committed end: four per retention age (retention.c). */
 #define NODE_MARKS 8u
+#define HOLDS_MAX  LEAT_TABLE_SIZE(8u, 2u) /* holds.h */
 
 /* The newest TRIM frame that lies in memory, committed or not; trim_pos 0: none. */
 struct node_trim {
@@ -247,6 +248,7 @@ struct log_retention {
     uint64_t later_pos; /* if that has a doubtful time: the base at which to look for a better, */
     struct leat_chain later_end;   /* and the chain before it, once it was read */
     struct leat_chain newest_base; /* before the newest BASE frame in memory; a cut may pass it */
+    uint64_t held_pos[HOLDS_MAX];  /* each hold keeps nothing below this */
 };
 
 /* What a leader knows of its uploads (tiering.c). */

@@ -107,6 +107,50 @@ uint64_t __wrap_leat_storage_room_bytes(const struct leat_storage *storage)
     return 0;
 }
 
+__typeof__(leat_storage_is_full) __wrap_leat_storage_is_full;
+bool __wrap_leat_storage_is_full(const struct leat_storage *storage)
+{
+    (void)storage;
+    return false;
+}
+
+/* The leader trims one segment in a second. Returns how many trimmed segments the holds keep. */
+static uint64_t second_pass(void)
+{
+    env.now_ns += 1000000000u;
+    led.committed.trim_pos += LEAT_SEGMENT_BYTES_MIN;
+    led.core.base_pos = holds_limit(&led, led.committed.trim_pos);
+    return (led.committed.trim_pos - led.core.base_pos) / LEAT_SEGMENT_BYTES_MIN;
+}
+
+/* SB6 */
+static void test_overlapping_holds_keep_a_minute_of_trims(void **state)
+{
+    (void)state;
+    static struct leat_arena_header header;
+    uint64_t most = 0;
+    led.arena.header = &header;
+    led.shape.segment_bytes = LEAT_SEGMENT_BYTES_MIN;
+    led.core.base_pos = led.committed.trim_pos = 0;
+    env.disk.flags = 0;
+    memset(&logs.holds, 0, sizeof(logs.holds));
+    for (uint32_t second = 0; second < 600; second++) {
+        if (second % 20 == 0) /* nobody ends them */
+            holds_begin(&logs, 1 + second, 1);
+        uint64_t kept = second_pass();
+        most = kept > most ? kept : most;
+    }
+    assert_int_equal(most, 59);
+    while (second_pass() > 0)
+        continue;
+    holds_begin(&logs, 1000, 2);
+    assert_int_equal(second_pass(), 1);
+    holds_begin(&logs, 1000, 1); /* late */
+    assert_int_equal(second_pass(), 2);
+    holds_begin(&logs, 1000, 3);
+    assert_int_equal(second_pass(), 1);
+}
+
 /* BK2 */
 static void test_a_hold_keeps_nothing_on_a_full_disk(void **state)
 {
@@ -128,6 +172,7 @@ int main(void)
         cmocka_unit_test_setup(test_a_later_term_voids_it, release),
         cmocka_unit_test_setup(test_the_notes_of_another_attempt_are_not_given, release),
         cmocka_unit_test(test_a_hold_keeps_nothing_on_a_full_disk),
+        cmocka_unit_test(test_overlapping_holds_keep_a_minute_of_trims),
     };
     return cmocka_run_group_tests(tests, log_add, NULL);
 }

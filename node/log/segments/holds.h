@@ -10,19 +10,21 @@
 #include "base/local/cut.h"
 #include "log.h"
 
-#define HOLDS_MAX LEAT_TABLE_SIZE(8u, 2u)
-
 struct hold_table {
     struct hold_lease {
         uint64_t backup_id;
         uint64_t until_ns; /* then the place is free */
         struct leat_hold hold;
+        uint32_t attempt; /* the newest that holds_begin() has seen */
     } leases[HOLDS_MAX];
     uint64_t keeping[(NODE_LOGS_MAX + 63) / 64]; /* by index: logs that keep trimmed files */
 };
 
 /* Sets, renews or, if it is empty, ends a backup's hold. A full table drops its stalest one. */
 void holds_set(struct log_table *logs, uint64_t backup_id, const struct leat_hold *hold);
+/* For an attempt: holds all logs, but not what they have trimmed already. So holds that overlap
+ * keep no more than the oldest one does (SB6). */
+void holds_begin(struct log_table *logs, uint64_t backup_id, uint32_t attempt);
 /* The replica would drop its files below `position`. Returns below where it may. */
 uint64_t holds_limit(struct node_log *log, uint64_t position);
 /* In the survey (walks.h): a log that keeps files looks again. */

@@ -134,13 +134,14 @@ class Host(Program):
         """The logs, once the host has all that the idle main site has."""
         return {row["name"]: row for row in self.status("--wait", "--timeout", 20 * PATIENCE, code=0)["cut"]["logs"]}
 
+    def delay(self) -> str:
+        return (self.dir / "state").read_bytes()[32:1056].partition(b"\0")[0].decode()
+
     def is_delayed(self, text: str) -> None:
-        def delay() -> str:
-            return (self.dir / "state").read_bytes()[32:1056].partition(b"\0")[0].decode()
         try:
-            until(lambda: text in delay(), f"a delay with '{text}'")
+            until(lambda: text in self.delay(), f"a delay with '{text}'")
         except Exception as error:
-            error.add_note(f"{delay()}\n{self.lines()}")
+            error.add_note(f"{self.delay()}\n{self.lines()}")
             raise
 
     def stored(self) -> bytes:
