@@ -7,12 +7,13 @@
 #include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <linux/magic.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 
 #include "directories.h"
@@ -212,17 +213,22 @@ static int check_disk(const struct promotion *promotion)
 {
     char place[LEAT_CONFIG_TEXT_BYTES];
     struct stat data, standby;
-    struct statvfs system;
+    struct statfs system;
     memcpy(place, promotion->config->data_dir, sizeof(place));
     for (char *end; stat(place, &data) != 0 && (end = strrchr(place, '/')) && place[1] != 0;)
         end[end == place] = 0; /* where it will be made */
-    if (stat(place, &data) != 0 || statvfs(place, &system) != 0 ||
+    if (stat(place, &data) != 0 || statfs(place, &system) != 0 ||
         stat(promotion->cut->origin, &standby) != 0)
         return refuse(promotion, LEAT_ESYSTEM, "cannot look at %s and %s: %s", place,
                       promotion->cut->origin, strerror(errno));
+    if (system.f_type == TMPFS_MAGIC || system.f_type == RAMFS_MAGIC)
+        return refuse(promotion, LEAT_ESYSTEM,
+                      "%s is in memory (tmpfs): set storage.data_dir to a directory on a disk",
+                      place);
     bool can_link = data.st_dev == standby.st_dev;
     uint64_t need_bytes = disk_need_bytes(promotion, can_link);
-    uint64_t free_bytes = (uint64_t)system.f_bavail * system.f_frsize;
+    uint64_t free_bytes =
+        (uint64_t)system.f_bavail * system.f_frsize + (can_link ? promotion->cut->spare_bytes : 0);
     if (need_bytes <= free_bytes)
         return LEAT_OK;
     return refuse(promotion, LEAT_ENOSPACE,

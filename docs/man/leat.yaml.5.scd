@@ -59,6 +59,10 @@ tokens.
 *socket*
 	Where clients on this host attach.
 
+*drill*
+	Set by *leat standby promote --drill*. The node belongs to a drill, even if its data directory is made again.
+	It gives no backup, adds no node, and its keeper does not change the object store.
+
 *net*
 	*kind* (required: memif, af_packet, af_xdp, pci or udp), *interface*, *memif_dir*, *udp_port*, *mtu*
 	(1280 to 9000, with af_xdp to 1500: what the whole path takes), *huge_pages*, *socket_buffer* (udp: 128KiB to 1GiB).

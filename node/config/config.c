@@ -52,6 +52,7 @@ static const struct config_key config_keys[] = {
     {"", "profile", CONFIG_CHOICE, false, NO_FIELD, .choices = profile_choices},
     {"", "nodes", CONFIG_NODES, true, NO_FIELD},
     {"", "socket", CONFIG_PATH, false, FIELD(socket)},
+    {"", "drill", CONFIG_BOOL, false, FIELD(is_drill)},
 
     {"net", "kind", CONFIG_CHOICE, true, FIELD(net), .choices = net_choices},
     {"net", "interface", CONFIG_WORD, false, FIELD(interface)},

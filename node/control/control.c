@@ -451,13 +451,15 @@ static int thread_start(struct node_control *control)
     return rc == 0 ? LEAT_OK : LEAT_ESYSTEM;
 }
 
-/* In doubt it is a drill, whose keeper does no harm. */
+/* The key outlasts the data directory, and the file another configuration. In doubt it is a drill,
+ * whose keeper does no harm. */
 static bool is_drill(const struct leat_config *config)
 {
     char path[LEAT_CONFIG_TEXT_BYTES + sizeof("/drill")];
     struct stat file;
     (void)snprintf(path, sizeof(path), "%s/drill", config->data_dir);
-    return config->data_dir[0] != 0 && (lstat(path, &file) == 0 || errno != ENOENT);
+    return config->is_drill ||
+           (config->data_dir[0] != 0 && (lstat(path, &file) == 0 || errno != ENOENT));
 }
 
 int node_control_start(const struct leat_config *config, const struct leat_uuid *instance,

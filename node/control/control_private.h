@@ -129,7 +129,7 @@ struct node_control {
     char socket[LEAT_CONFIG_TEXT_BYTES];
     pthread_t thread;
     bool stopping;
-    bool is_drill; /* SB10: the data directory had the file `drill` at the start */
+    bool is_drill; /* SB10: by the key or the file `drill`, at the start */
     uint64_t now_ns;
     uint64_t events_ns; /* of the last look for who is to be woken */
 

@@ -246,6 +246,10 @@ static bool serve_cluster(struct node_control *control, struct control_connectio
     if (!creates && operation != LEAT_CLUSTER_UPGRADE && !connection->user.operates)
         return reply_refusal(control, connection, LEAT_EPERM,
                              "only the node's user or root may do this");
+    if (operation == LEAT_CLUSTER_ADD && control->is_drill) /* SB10 */
+        return reply_refusal(control, connection, LEAT_EINVAL,
+                             "a drill takes no new node, whose keeper could change the main "
+                             "site's object store: end the drill, and make a new one");
     return serve_change(control, connection, &request->head);
 }
 

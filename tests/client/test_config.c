@@ -295,7 +295,8 @@ struct mistake {
 
 static const struct mistake mistakes[] = {
     {11, "nonsense: 1", 0,
-     "unknown key 'nonsense', expected one of cluster, node, profile, nodes, socket, net, storage"},
+     "unknown key 'nonsense', expected one of cluster, node, profile, nodes, socket, drill, net, "
+     "storage"},
     {9, "raft: {hartbeat: 30ms}", 0,
      "unknown key 'hartbeat' in raft (did you mean 'heartbeat'?), expected one of "
      "election_timeout, heartbeat, patience, "

@@ -30,7 +30,7 @@ from cluster import BUILD, PATIENCE, Skip, check
 from members import until
 from ports import free_port
 
-KEEPER = os.path.join(BUILD, "apps", "keeper", "leat-keeper")
+KEEPER = os.path.join(os.environ.get("LEAT_KEEPERS", BUILD), "apps", "keeper", "leat-keeper")  # with a planted bug
 TOOLCHAIN = pathlib.Path(__file__).resolve().parents[2] / "tools" / "toolchain.sh"
 HOST, BUCKET = "127.0.0.1", "leat"
 KEY_ID, SECRET = secrets.token_hex(8), secrets.token_hex(20)

@@ -24,7 +24,8 @@ struct leat_adopted_log {
 struct leat_adoption {
     const struct leat_adopted_log *logs; /* by id; the first two are logs 0 and 1 */
     uint32_t log_count;
-    const char *origin; /* the standby's directory, as an absolute path */
+    const char *origin;   /* the standby's directory, as an absolute path */
+    uint64_t spare_bytes; /* that the caller can free there before the adoption */
     bool is_drill;
 };
 

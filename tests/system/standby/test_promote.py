@@ -7,6 +7,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -14,7 +15,8 @@ import folders  # noqa: F401
 from cluster import LEAT, Cluster, Node, check, must_run, run_tests, skip_unless_root
 from disks import Disk
 from fake_store import FakeStore
-from members import MIB, Load, add_client, ask, audit, create, fill, healthy, replicas, run, settings, states, until
+from members import (MIB, Load, add_client, ask, audit, create, fill, healthy, refused, replicas, run, settings, states,
+                     until)
 from objects import Keeper
 from promotions import SMALL, Main, Standby, directory_of, end, following, found, is_empty, secure, segments, standby
 from test_encryption import section
@@ -107,6 +109,9 @@ def sb9_sb13_status_fails_if_a_promotion_would(cluster: Cluster) -> None:
         fails(good.replace("nodes:\n", "nodes:\n" + crowd), "at most 64")
         fails(good.replace("memory: {", "memory: {budget: 8MiB, "), "raise memory.budget")
         fails(good.replace("node11.crt", "node12.crt").replace("node11.key", "node12.key"), "node12.crt")
+        with tempfile.TemporaryDirectory(dir="/dev/shm") as memory:
+            Path(memory, "data.standby").symlink_to(directory_of(node))
+            fails(good.replace(f"data_dir: {node.data}", f"data_dir: {memory}/data"), "is in memory")
         Path(node.data).mkdir()
         Path(node.data, "notes").touch()
         fails(good, "it holds notes")
@@ -154,6 +159,22 @@ def sb7_a_drill_changes_nothing(cluster: Cluster) -> None:
         site.cluster.ledgers = cluster.ledgers
         audit(site.node, 1)
         check(records(site.node, "big") == big, "the promotion has a drill's records, or lacks the main site's")
+
+
+def sb10_no_node_of_a_drill_lacks_the_mark(cluster: Cluster) -> None:
+    with following(found(cluster), 11) as site:
+        site.catch_up()
+        with site.drill() as node:
+            for words in ["add", "127.0.0.12"], ["add", "127.0.0.12", "--client"], ["replace", 11, "127.0.0.12"]:
+                refused(node, "node", *words, saying=["a drill takes no new node"])
+            same(list(states(node)), [11])
+            node.stop()
+            shutil.rmtree(node.data)
+            shutil.rmtree(Path(site.node.arena, "drill"))
+            node.format()
+            node.start()
+            node.answer()
+            check(ask(node, "status")["drill"], "a node that is formatted again is no drill")
 
 
 def switch(site: Standby, ledgers: list[object]) -> None:
@@ -297,9 +318,9 @@ def a_peer_repairs_a_damaged_sealed_segment(cluster: Cluster) -> None:
         with open(sorted(directory_of(node).glob("log-1/*.segment"))[1], "r+b") as file:
             file.seek(5000)
             file.write(b"damage")
+        main.lose()  # or the follower would repair it
         site.follow(node)
         until(lambda: "is damaged" in str(standby(node, "status", code=None)), "the follower to find the damage")
-        main.lose()
         check("is damaged" in must_run(LEAT, "standby", *PROMOTE, "--config", node.config).stderr, "no warning")
         site.promote()
         until(lambda: run(node, "tail", "--from", 0, code=None).stdout == data, "the repair")
@@ -330,6 +351,7 @@ TESTS = [
     ("sb7 sb10 a promotion ends at the cut and bans the old site",
      sb7_sb10_a_promotion_ends_at_the_cut_and_bans_the_old_site, settings(1)),
     ("sb9 sb13 status fails if a promotion would", sb9_sb13_status_fails_if_a_promotion_would, settings(1)),
+    ("sb10 no node of a drill lacks the mark", sb10_no_node_of_a_drill_lacks_the_mark, settings(1)),
     ("sb7 a drill changes nothing", sb7_a_drill_changes_nothing, settings(1)),
     ("sb9 a switch and a failback lose nothing", sb9_a_switch_and_a_failback_lose_nothing, settings(3)),
     ("sb9 a host with an older cut catches up", sb9_a_host_with_an_older_cut_catches_up, settings(3)),

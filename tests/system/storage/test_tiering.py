@@ -360,7 +360,7 @@ def notes_of_the_old_site(cluster):
     for end in 2 * MIB, 2**64 - 1:
         note = f"{of_log}.{0:016x}.{end:x}.1"
         store.request("PUT", note, b"")
-        until(lambda: note not in store.names(), f"a sweep to remove {note}")
+        until(lambda: note not in store.names(), f"a sweep to remove {note}", 20)
     keeper.sweeps(1)
     check(store.segments() == segments and records(one, log) == data, f"left: {store.names()}")
 

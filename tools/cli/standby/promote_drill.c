@@ -138,7 +138,7 @@ static bool paths_set(yaml_document_t *document, const struct leat_config *confi
 {
     char arenas[DRILL_PATH_BYTES];
     const yaml_node_t *root = yaml_document_get_root_node(document);
-    return root && root->type == YAML_MAPPING_NODE &&
+    return root && root->type == YAML_MAPPING_NODE && key_set(document, NULL, "drill", "true") &&
            key_set(document, NULL, "socket", "leat.sock") &&
            key_set(document, "storage", "data_dir", "data") &&
            key_set(document, "memory", "arena_dir", path_in(config->arena_dir, "drill", arenas)) &&
