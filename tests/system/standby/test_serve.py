@@ -5,15 +5,19 @@ import contextlib
 import glob
 import os
 import shutil
+import socket
 import struct
 import subprocess
 import sys
+import threading
 import time
 
 import folders  # noqa: F401
+import relay
 from cluster import LEAT, check, run_tests
 from control_relay import ATTEMPT_AT, Relay
-from members import MIB, ask, create, lead, next_address, run, settings, until
+from members import MIB, add_client, ask, create, lead, next_address, run, settings, until
+from objects import HOST
 from sites import DONE, END, RANGE, READ, TAKE, Gate, Host, Link, Server, found, issue, security
 from test_backup import append, append_mib
 from test_backup_cut import has_first_segment, overtake
@@ -81,7 +85,7 @@ def pauses(cluster):
     lead(one, 0)
     cluster.nodes[2].kill()
     with (watch := Watch(one)).front() as front:
-        server = Server(one, "--socket", front.socket, "--max-pause", "40ms")
+        server = Server(one, "--socket", front.socket, "--pause", "5ms", "--max-pause", "40ms")
         other, began = Server(cluster.nodes[1]), time.monotonic()
         host = Host(cluster).follow(server, other)
         until(lambda: len(watch.attempts()) >= 12 and host.metric("failures_total") >= 2, "two rounds")
@@ -92,6 +96,71 @@ def pauses(cluster):
     same((attempts[0][1], {pause for _, pause in attempts}), (5, {5, 40}))
     long = sum(pause == 40 for _, pause in attempts)
     check(long <= 1 + (attempts[-1][0] - attempts[0][0]) / 10, f"too many long pauses: {attempts}")
+
+
+class Distant(relay.Relay):
+    """Node 3 is 20 ms away in each direction."""
+
+    def send(self, sender, receiver, datagram):
+        def arrive():
+            with contextlib.suppress(OSError):  # the relay has ended
+                relay.Relay.send(self, sender, receiver, datagram)
+        if 3 in (sender, receiver):
+            threading.Timer(0.02, arrive).start()
+        else:
+            arrive()
+
+
+def distant_leader(cluster):
+    with Distant(cluster) as network:
+        issue(cluster.dir, cluster.uuid, 1, 2, 3, 101)
+        for node in cluster.nodes:
+            cluster.write_config(node, addresses=network.addresses(node),
+                                 more=cluster.settings["more"] + security(cluster.dir, node.id))
+        cluster.start()
+        one = cluster.nodes[0]
+        lead(cluster.nodes[2], 1)
+        until(lambda: append(one, "default", ["far"]) or one.status()["peers"][-1]["round_trip_ns"] > 3e7, "a trip")
+        with (watch := Watch(one)).front() as front:
+            server = Server(one, "--socket", front.socket, "--max-pause", "2s")
+            host = Host(cluster).follow(server)
+            until(lambda: host.metric("rounds_total") >= server.metric("server_long_attempts_total") + 3,
+                  "three cuts without the long pause")
+            host.stop()
+            server.stop()
+    first, second, third, *_ = [pause for _, pause in watch.attempts()]
+    check((first, second) == (5, 2000) and 90 <= third < 2000, f"pauses: {watch.attempts()}")
+
+
+def client_node(cluster):
+    node = found(cluster)
+    issue(cluster.dir, cluster.uuid, 2)
+    beside, server = Server(add_client(node, more=security(cluster.dir, 2))), Server(node)
+    host = Host(cluster).follow(beside)
+    host.is_delayed("run leat standby serve beside node 1")
+    host.stop()
+    host.follow(beside, server).catch_up()
+    server.stop()
+    host.is_delayed("it is the client node 2, which has no replicas: take it out of --from")
+
+
+def low_level(cluster):
+    node = found(cluster)
+    host = Host(cluster).follow(server := Server(node))
+    host.is_delayed("a standby needs feature level 4: run leat node upgrade")
+    check(not server.is_healthy() and host.status(code=1)["cut"] is None, "a cut below that level")
+    run(node, "node", "upgrade")
+    host.catch_up()
+
+
+def older_follower(cluster):
+    """It learns the server's version, and the server's operator what to do."""
+    server = Server(found(cluster))
+    with socket.create_connection((HOST, server.port)) as link:
+        link.sendall(b"LEATLINK" + struct.pack("<II", 0, 101))
+        same(link.recv(32, socket.MSG_WAITALL), b"LEATLINK" + struct.pack("<II", 1, 0))
+    check("version 0, expected 1: upgrade Leat on the follower" in server.log.read_text(), server.log.read_text())
+    same(server.metric("server_refusals_total"), 1)
 
 
 def rests(cluster):
@@ -226,6 +295,10 @@ TESTS = [
     ("sb6 a hold ends within a minute", holds_expire, settings(1)),
     ("sb8 one attempt in ten seconds has the long pause", pauses, settings()),
     ("sb8 cuts take a fifth of the time", rests, settings(1)),
+    ("sb8 the default pause reaches a distant leader", distant_leader, settings()),
+    ("sb11 a follower refuses a server beside a client node", client_node, settings(1)),
+    ("a cluster below feature level 4 gives no cut", low_level, settings(1) | {"feature_level": 3}),
+    ("an older follower is refused", older_follower, settings(1)),
     ("sb11 a server accepts only the listed certificates", refused_followers, settings(1)),
     ("sb11 a follower refuses a removed or revoked server", refused_servers, settings(1)),
     ("sb12 each log comes from a node that has it", own_replicas, settings()),

@@ -19,9 +19,8 @@ static const char help[] =
     "  --config FILE           the node's leat.yaml, which needs a section "
     "'security'\n" STANDBY_ALLOW_HELP
     "  --listen ADDRESS:PORT   where followers connect, by TCP [:7500]\n"
-    "  --pause TIME            the longest that commits wait for a cut. It must exceed three "
-    "round\n"
-    "                          trips between this site's nodes [5ms]\n"
+    "  --pause TIME            the longest that commits wait for a cut [5ms, or if that fails,\n"
+    "                          three round trips to the most distant leader]\n"
     "  --max-pause TIME        the same for one attempt in 10 s, after a failed one "
     "[250ms]\n" STANDBY_METRICS_HELP "  --json                  print a failure as JSON\n"
     "\n"
@@ -76,7 +75,7 @@ int cli_standby_serve(int count, char **arguments)
     const struct cli_option options[] = {
         {"listen", CLI_TEXT, &listen, NULL},
         {"allow", CLI_TEXT, &allow, NULL},
-        {"pause", CLI_SECONDS, &standby_cuts.pause_ns, NULL},
+        {"pause", CLI_SECONDS, &standby_cuts.pause_ns, &standby_cuts.has_pause},
         {"max-pause", CLI_SECONDS, &standby_cuts.max_pause_ns, &has_max},
         {"metrics", CLI_TEXT, &metrics, NULL}};
     int exit_code = cli_read(&common, options, 5, count, arguments);

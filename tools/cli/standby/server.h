@@ -84,6 +84,7 @@ void standby_server_metrics(FILE *out);
 struct standby_cuts {
     const char *socket;
     uint64_t pause_ns, max_pause_ns;
+    bool has_pause; /* the operator gave it. Otherwise distant leaders raise it */
     _Atomic uint64_t attempts, failures, long_attempts;
     atomic_bool is_failing; /* the last request got no cut */
 };

@@ -13,11 +13,9 @@
 #include "standby/server.h"
 #include "storage/join.h"
 
-#define REQUEST_NS      (2 * STANDBY_SECOND_NS)
-#define LONG_EVERY_NS   (10 * STANDBY_SECOND_NS)
-#define COLLECT_NS      (250 * STANDBY_MS_NS) /* an attempt that takes longer only waits */
-#define UNHELD_NS_LEAST (5 * STANDBY_MS_NS)
-#define UNHELD_NS_MOST  (1500 * STANDBY_MS_NS)
+#define REQUEST_NS    (2 * STANDBY_SECOND_NS)
+#define LONG_EVERY_NS (10 * STANDBY_SECOND_NS)
+#define COLLECT_NS    (250 * STANDBY_MS_NS) /* an attempt that takes longer only waits */
 
 _Static_assert(STANDBY_TOKEN_BYTES == LEAT_JOIN_TOKEN_BYTES, "one size");
 
@@ -28,11 +26,11 @@ static struct {
     struct client_catalogue catalogue;
     struct client_cut cut;
     const struct standby_session *holder; /* NULL: this server has no hold */
-    uint64_t held_ns;                     /* since when */
     uint64_t next_ns;                     /* of the next attempt, at the earliest */
-    uint64_t next_long_ns;
-    bool has_failed; /* the last attempt */
-    cJSON *view;     /* the cluster view when log 0 ended at view_pos */
+    uint64_t next_long_ns, next_measure_ns;
+    uint64_t distant_ns; /* the pause that the leaders' distance needs */
+    bool has_failed;     /* the last attempt */
+    cJSON *view;         /* the cluster view when log 0 ended at view_pos */
     uint64_t view_pos;
     char token[STANDBY_TOKEN_BYTES];
 } taker;
@@ -45,15 +43,11 @@ int standby_fail_node(struct standby_session *session, int rc)
 
 /* ---- the hold ---- */
 
-/* SB6. A hold is never renewed. The nodes get time to delete what it has kept, because the next
- * hold would keep that too. */
+/* SB6. A hold is never renewed. */
 static void hold_end(void)
 {
-    uint64_t now_ns = standby_now_ns();
-    uint64_t unheld_ns = least((now_ns - taker.held_ns) / 20, UNHELD_NS_MOST);
     cut_hold(&taker.cut, &(struct leat_hold){0});
     taker.holder = NULL;
-    taker.next_ns = larger(taker.next_ns, standby_now_ns() + larger(unheld_ns, UNHELD_NS_LEAST));
 }
 
 void standby_cuts_release(struct standby_session *session)
@@ -130,6 +124,50 @@ static struct standby_cut *cut_build(void)
     return cut;
 }
 
+/* ---- the pause ---- */
+
+/* To the most distant node that leads a log. A cut needs no answer of the others. */
+static uint64_t leaders_round_trip_ns(void)
+{
+    struct cli_ids leaders = {0};
+    const cJSON *row;
+    char *text = NULL;
+    uint64_t most_ns = 0;
+    cJSON *view = cli_view_try(standby_cuts.socket);
+    cJSON *status =
+        leat_status(standby_cuts.socket, &text) == LEAT_OK ? leat_json_parse(text) : NULL;
+    cJSON_ArrayForEach(row, cli_view_logs(view))
+    {
+        cli_ids_add(&leaders, (uint32_t)cli_json_number(row, "leader"));
+    }
+    cJSON_ArrayForEach(row, cJSON_GetObjectItem(status, "peers"))
+    {
+        if (cli_ids_has(&leaders, (uint32_t)cli_json_number(row, "node")))
+            most_ns = larger(most_ns, cli_json_number(row, "round_trip_ns"));
+    }
+    cJSON_Delete(status);
+    cJSON_Delete(view);
+    free(text);
+    return most_ns;
+}
+
+/* SB8. Nothing is measured while the shortest pause gives cuts. */
+static uint64_t pause_choose(void)
+{
+    struct standby_cuts *cuts = &standby_cuts;
+    uint64_t now_ns = standby_now_ns();
+    if (!cuts->has_pause && (taker.has_failed || taker.distant_ns > cuts->pause_ns) &&
+        now_ns >= taker.next_measure_ns) {
+        taker.distant_ns = least(3 * leaders_round_trip_ns(), cuts->max_pause_ns);
+        taker.next_measure_ns = now_ns + LONG_EVERY_NS;
+    }
+    if (!taker.has_failed || now_ns < taker.next_long_ns)
+        return larger(cuts->pause_ns, taker.distant_ns);
+    taker.next_long_ns = now_ns + LONG_EVERY_NS;
+    cuts->long_attempts++;
+    return cuts->max_pause_ns;
+}
+
 /* ---- attempts ---- */
 
 /* SB1: one log without a row spoils the cut. */
@@ -162,21 +200,15 @@ static int attempt_judge(struct standby_session *session, int rc)
     return rc == LEAT_OK ? rc : standby_fail_node(session, rc);
 }
 
-/* The long pause is rare, and a rest follows each attempt (SB8). */
+/* A rest follows each attempt (SB8). */
 static int attempt_make(struct standby_session *session)
 {
-    uint64_t began_ns = standby_now_ns(), pause_ns = standby_cuts.pause_ns;
-    if (taker.has_failed && began_ns >= taker.next_long_ns) {
-        pause_ns = standby_cuts.max_pause_ns;
-        taker.next_long_ns = began_ns + LONG_EVERY_NS;
-        standby_cuts.long_attempts++;
-    }
+    uint64_t pause_ns = pause_choose(), began_ns = standby_now_ns();
     if (taker.cut.attempt == UINT32_MAX) { /* the nodes want rising numbers for each id */
         cut_release(&taker.cut);
         taker.cut.attempt = 0;
     }
     taker.holder = session;
-    taker.held_ns = began_ns;
     int rc = cut_take(&taker.cut, (uint32_t)pause_ns);
     uint64_t now_ns = standby_now_ns();
     taker.next_ns = now_ns + 4 * least(now_ns - began_ns, pause_ns + COLLECT_NS);
