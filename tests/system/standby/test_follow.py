@@ -1,24 +1,30 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """leat standby follow and status. A test's name begins with the rule that it needs."""
+import contextlib
 import fcntl
 import json
 import os
 import shutil
 import struct
 import sys
+import time
 from pathlib import Path
 
 import folders  # noqa: F401
-from cluster import LEAT, check, must_run, run_tests, skip_unless_root
+from cluster import LEAT, Node, Skip, check, must_run, run_tests, skip_unless_root
+from disks import Disk
 from fake_store import FakeStore
 from members import MIB, ask, create, run, settings, until
 from objects import Keeper
-from sites import (CUT, FRAMES, HISTORY_AT, LEVEL_AT, LOG_BYTES, LOGS_AT, RANGE, READ, START_AT, Gate, Host, Server,
-                   found, is_whole, issue, node_content, patched, sealed, small_disk)
+from relay import crc32c
+from sites import (CUT, FRAMES, HISTORY_AT, LEVEL_AT, LOG_BYTES, LOGS_AT, RANGE, READ, START_AT, TIME_AT, Gate, Host,
+                   Server, found, is_whole, issue, node_content, patched, sealed, small_disk)
 from test_backup import append, append_mib, remove, trim_all
 from test_owners import same
 from test_tiering import dropped, tiered
+
+GENERATION_AT = 52  # in a catalogue row
 
 
 def flip(path, at):
@@ -205,16 +211,58 @@ def full_disk(cluster):
     with small_disk(host, 4):
         host.follow(server)
         until((host.dir / "cut").exists, "the first cut")
-        host.stop()  # a cut within these appends could fill the disk by itself
-        append_mib(node, "default", 5)
+        append_mib(node, "default", 2)
+        host.catch_up()
+        host.stop()  # the round fills the disk within the stored cut's last segment
+        append_mib(node, "default", 3)
         host.follow(server).is_delayed("No space left on device: free some space")
         check("No space left" in host.status()["delay"], "status on the full disk")
         host.stop()
         is_whole(host)
         host.follow(server)
         trim_all(node, "default")
-        until(lambda: host.bases(1) == [6 * MIB], "a cut after the trim")
+        until(lambda: host.bases(1) == [6 * MIB], "a cut after the trim", 10)
         host.stop()
+
+
+def cut_fills_disk(cluster):
+    skip_unless_root("to mount a small disk")
+    node = found(cluster)
+    server, host = Server(node), Host(cluster)
+    append_mib(node, "default", 3)
+    with small_disk(host, 4):
+        host.follow(server).catch_up()
+        host.stop()
+        before = host.stored()
+        append_mib(node, "default", 2)
+        trim_all(node, "default")
+        append_mib(node, "default", 2)
+        host.follow(server).is_delayed("or enlarge it. The round needs up to 1.")
+        check("The stored cut keeps its 3." in host.status(code=0)["delay"] and host.stored() == before, host.delay())
+        must_run("mount", "-o", "remount,size=6m", host.dir)
+        same(host.catch_up()["default"]["start_position"], 5 * MIB)
+        host.stop()
+
+
+def round_fills_disk(cluster):
+    """The data directory is on that disk too. A promotion needs its journal of 32 MiB, and two segments."""
+    skip_unless_root("for a loop device")
+    node = found(cluster)
+    server, host = Server(node), Host(cluster)
+    with contextlib.closing(Disk(cluster, Node(cluster, 101), 96 * MIB)) as disk:
+        disk.fill(leave=40 * MIB)
+        host.config.write_text(host.config.read_text().replace(disk.place, f"{disk.place}/data"))
+        host.dir = Path(disk.place, "data.standby")
+        append(node, "default", ["one"])
+        host.follow(server).catch_up()
+        host.stop()
+        append_mib(node, "default", 41)
+        host.follow(server).is_delayed("No space left")
+        server.stop()
+        host.status(code=0)
+        must_run(LEAT, "standby", "promote", "--config", host.config, "--main-is-off")
+        host.ends(0, "promoted")
+        same(host.bases(1), [0])
 
 
 def overtaken(cluster):
@@ -296,6 +344,14 @@ def same_length(cluster):
     host.ends(5, "does not continue the stored cut")
 
 
+def of_later_type(frames, cut):
+    """Gives the frame that follows the cut in log 1 an unknown type, and a right CRC."""
+    row = cut[LOGS_AT + LOG_BYTES:]
+    salted = row[START_AT - 24:START_AT - 8] + row[GENERATION_AT:][:4] + row[START_AT + 8:START_AT + 16]
+    frame = patched(patched(frames, 4, "<B", 200), 8, "<I", 0)
+    return patched(frame, 8, "<I", crc32c(salted + frame[:struct.unpack_from("<I", frame)[0]]))
+
+
 def later_release(cluster):
     node = found(cluster)
     gate = Gate(Server(node))
@@ -306,7 +362,11 @@ def later_release(cluster):
     before = host.stored()
     gate.on(CUT, lambda body: patched(body, 8, "<I", 2))
     host.is_delayed("its format is of a later release: upgrade Leat")
+    append(node, "default", ["new"])
+    gate.on(FRAMES, lambda body: of_later_type(body, before))
+    host.is_delayed("has a frame of a later release: upgrade Leat")
     gate.version = 2
+    gate.on(CUT, lambda body: None)
     host.is_delayed("its link has version 2, expected 1: upgrade Leat")
     host.stop()
     same(host.stored(), before)
@@ -343,15 +403,89 @@ def damaged_files(cluster):
     host.catch_up()
     host.stop()
     flip(host.dir / f"log-1/{MIB:016x}.segment", 300000)
-    host.follow(server)
-    until(lambda: host.metric("damaged"), "the scrub")
-    check(f"{MIB:016x}.segment is damaged" in host.status(code=5)["text"] and not host.is_healthy(), "the report")
+    gate = Gate(server)
+    gate.on(FRAMES, lambda body: patched(body, 300000, "<Q", 0) if len(body) > MIB // 2 else body)
+    host.follow(gate)
+    until(lambda: "not repaired yet" in host.status().get("text", ""), "the scrub")
+    check(f"{MIB:016x}.segment is damaged" in (text := host.status(code=5)["text"]) and "sent damaged frames" in text
+          and host.metric("damaged") and not host.is_healthy(), f"the report: {text}")
+    same(ask(node, "top", "--interval", "100ms", "--standby", host.metrics_port)["standby"]["state"], "damaged")
     trim_all(node, "default")
     until(lambda: not host.metric("damaged"), "the trim to end it")
     host.stop()
     flip(host.dir / "cut", 100)
     check("cut is damaged: its checksum is wrong" in host.status(code=5)["text"], "status")
     host.follow(server).ends(5, "follow into a new directory")
+
+
+def repairs(cluster):
+    """Between two rounds, and with more files than the scrub reads in a second."""
+    node = found(cluster)
+    server = Server(node)
+    append_mib(node, "default", 5)
+    host = Host(cluster).follow(server)
+    row = host.catch_up()["default"]
+    host.stop()
+    whole, files = host.content(row), sorted(host.dir.glob("log-1/*.segment"))
+    same(whole[MIB - 1], 0)
+    flip(files[0], MIB - 1)  # in a PAD
+    flip(files[2], 300000)
+    flip(files[3], 60)  # in its BASE frame
+    files[4].unlink()
+    flip(files[5], row["end_position"] % MIB - 100)
+    shutil.rmtree(host.dir / "log-0")
+    host.config.write_text(host.config.read_text().replace("storage: {", "storage: {scrub: 4MiB, "))
+    host.follow(server, options=("--interval", "1m"))
+    until(lambda: host.metric("repairs_total") == 6 and host.is_healthy(), "six repairs", 14)
+    check(host.content(row) == whole and not (host.dir / "segment.new").exists(), "the repaired files")
+    host.stop()
+    is_whole(host)
+
+
+def scrub_reads_the_disk(cluster):
+    node = found(cluster)
+    if must_run("stat", "-f", "-c", "%T", cluster.dir).stdout.strip() == "tmpfs":
+        raise Skip("needs a disk")
+    append_mib(node, "default", 3)
+    host = Host(cluster).follow(Server(node))
+    counters = Path(f"/proc/{host.process.pid}/io")
+    until(lambda: int(counters.read_text().split("read_bytes:")[1].split()[0]) >= 3 * MIB, "reads of the disk", 10)
+
+
+def repair_from_another_history(cluster):
+    node = found(cluster)
+    node.stop()
+    shutil.copytree(node.data, node.data + ".old")
+    node.start()
+    cluster.leader()
+    append_mib(node, "default", 2)
+    gate = Gate(Server(node))
+    host = Host(cluster).follow(gate)
+    host.catch_up()
+    host.stop()
+    node.power_cut()
+    shutil.rmtree(node.data)
+    os.rename(node.data + ".old", node.data)
+    node.start()
+    cluster.leader()
+    append_mib(node, "default", 3)
+    flip(path := host.dir / f"log-1/{MIB:016x}.segment", 300000)
+    before = path.read_bytes()
+    gate.on(CUT, lambda body: None)  # a cut would stop the follower
+    host.follow(gate)
+    until(lambda: "it has other records there" in host.status().get("text", ""), "the repair to be refused", 10)
+    check(path.read_bytes() == before, "the segment is replaced")
+
+
+def clock_went_back(cluster):
+    node = found(cluster)
+    host = Host(cluster).follow(server := Server(node))
+    host.catch_up()
+    host.stop()
+    (host.dir / "cut").write_bytes(sealed(patched(host.stored(), TIME_AT, "<Q", time.time_ns() + 10**15)))
+    host.follow(server).catch_up()
+    server.stop()
+    until(lambda: host.metric("cut_age_seconds") > 0.2 < host.status()["cut"]["age_ns"] / 1e9, "the cut to age", 10)
 
 
 def format_1(cluster):
@@ -379,6 +513,8 @@ TESTS = [
     ("sb2 a failed flush stores no cut", failed_flush, settings(1)),
     ("sb3 the segments of the cut and of the round stay", kept_segments, settings(1)),
     ("sb3 a full disk ends the round", full_disk, settings(1)),
+    ("sb3 a stored cut that fills the disk waits for room", cut_fills_disk, settings(1)),
+    ("sb3 a round that fills the disk does not prevent a promotion", round_fills_disk, settings(1)),
     ("sb4 an overtaken log begins again, and never earlier", overtaken, settings(1)),
     ("sb4 a tiered log begins at its local start", tiered_log, settings(1)),
     ("sb5 another history stops the follower", other_history, settings(1)),
@@ -387,6 +523,10 @@ TESTS = [
     ("sb13 a cut of a later release is not stored", later_release, settings(1)),
     ("damaged bytes on the link are not stored", damaged_link, settings(1)),
     ("damaged files of the standby are reported", damaged_files, settings(1)),
+    ("damaged segments are fetched again", repairs, settings(1)),
+    ("the scrub reads the disk", scrub_reads_the_disk, settings(1)),
+    ("sb5 a repair takes no segment of another history", repair_from_another_history, settings(1)),
+    ("a cut ages although the clock has gone back", clock_went_back, settings(1)),
 ]
 
 if __name__ == "__main__":

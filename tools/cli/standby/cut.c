@@ -72,6 +72,14 @@ int standby_cut_check(const void *bytes, size_t length_bytes, const char **ret_w
     return cut_is_sane(cut) ? LEAT_OK : refuse(LEAT_ECORRUPT, "a field is out of range", ret_why);
 }
 
+uint64_t standby_logs_bytes(const struct standby_cut *cut)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < cut->log_count; i++)
+        bytes += cut->logs[i].end_pos - cut->logs[i].start_pos;
+    return bytes;
+}
+
 const struct standby_log *standby_cut_log(const struct standby_cut *cut, uint32_t log_id)
 {
     uint32_t low = 0, high = cut->log_count;

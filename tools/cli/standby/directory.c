@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/compare.h"
 #include "base/system/now.h"
 
 int standby_fail(char *error, int rc, const char *format, ...)
@@ -172,6 +173,15 @@ int standby_load(struct standby_directory *directory, struct standby_cut **ret_c
     int rc = cut_read(directory, file, ret_cut);
     close(file);
     return rc;
+}
+
+uint64_t standby_taken_ns(const struct standby_directory *directory, const struct standby_cut *cut)
+{
+    struct stat status;
+    if (fstatat(directory->descriptor, "cut", &status, 0) != 0 || status.st_mtim.tv_sec <= 0)
+        return cut->time_ns;
+    return least(cut->time_ns,
+                 (uint64_t)status.st_mtim.tv_sec * 1000000000u + (uint64_t)status.st_mtim.tv_nsec);
 }
 
 static bool write_all(int file, const char *bytes, size_t length_bytes)

@@ -2,12 +2,14 @@
  *
  * A standby's directory (docs/internals/standby.md, and format.md for the bytes).
  *
- *   cut                  struct standby_cut: the newest state that is whole. It is replaced by
- * rename log-ID/BASE.segment  as a node's segment file, of full size; BASE has 16 hexadecimal
- * digits. The stored cut has [start_pos, end_pos). Bytes behind that belong to a round, and may
- * change. Bytes below it never change lock                 flock: the follower has it while it
- * runs, and then the promotion promoted             following has ended for good state the
- * follower's last round, for leat standby status; not flushed
+ *   cut                  struct standby_cut: the newest state that is whole
+ *   log-ID/BASE.segment  as a node's segment file, of full size
+ *   lock                 flock: the follower has it while it runs, and then the promotion
+ *   promoted             following has ended for good
+ *   state                the follower's last round, for leat standby status; not flushed
+ *
+ * The stored cut has [start_pos, end_pos) of each log, and those bytes never change. Bytes behind
+ * them belong to a round.
  *
  * A drill:      standby_open, standby_pin, standby_load, link and copy, standby_close.
  * A promotion:  standby_open, standby_end_following, standby_load, link and copy, standby_close.
@@ -95,6 +97,8 @@ void standby_cut_seal(struct standby_cut *cut);
 /* Checks bytes from a disk or a link, which are aligned as the struct. LEAT_EVERSION: its format or
  * its feature level is of a later release. LEAT_ECORRUPT. *ret_why is set on failure. */
 int standby_cut_check(const void *bytes, size_t length_bytes, const char **ret_why);
+/* Of all logs, from their starts to their ends. */
+uint64_t standby_logs_bytes(const struct standby_cut *cut);
 /* NULL: the cut does not have it. */
 const struct standby_log *standby_cut_log(const struct standby_cut *cut, uint32_t log_id);
 const struct standby_node *standby_cut_node(const struct standby_cut *cut, uint32_t node_id);
@@ -128,6 +132,9 @@ void standby_unpin(struct standby_directory *directory);
 
 /* The caller frees the cut. LEAT_ENOLOG: none is stored yet. Also as standby_cut_check(). */
 int standby_load(struct standby_directory *directory, struct standby_cut **ret_cut);
+/* The stored cut's time, for its age. That can be ahead, because it never goes back with a clock.
+ * Then it is the time at which this host has stored the cut. */
+uint64_t standby_taken_ns(const struct standby_directory *directory, const struct standby_cut *cut);
 /* Seals the cut, and replaces the stored one durably. Needs the lock. LEAT_ENOSPACE, LEAT_EIO. */
 int standby_store(struct standby_directory *directory, struct standby_cut *cut);
 /* Replaces a file by rename. */

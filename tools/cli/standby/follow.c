@@ -69,6 +69,8 @@ static bool metrics_write(const void *context, FILE *out)
     leat_metric(out, prefix, "has_cut", "1 if a cut is stored", figures.time_ns != 0);
     leat_metric(out, prefix, "damaged", "1 if a file of the stored cut is damaged",
                 figures.has_damage);
+    leat_metric(out, prefix, "repairs_total", "Damaged segments that were fetched again",
+                follower.scrub.repairs);
     leat_metric(out, prefix, "logs", "Logs in the stored cut", figures.logs);
     leat_metric(out, prefix, "stored_bytes", "Bytes of those logs", figures.stored_bytes);
     leat_metric(out, prefix, "rounds_total", "Rounds that stored a cut", figures.rounds);
@@ -95,12 +97,9 @@ static bool health_write(const void *context, FILE *out)
 static void state_publish(void)
 {
     const struct standby_cut *cut = follower.stored;
-    uint64_t bytes = 0;
-    for (uint32_t i = 0; cut && i < cut->log_count; i++)
-        bytes += cut->logs[i].end_pos - cut->logs[i].start_pos;
-    figures.stored_bytes = bytes;
+    figures.stored_bytes = cut ? standby_logs_bytes(cut) : 0;
     figures.logs = cut ? cut->log_count : 0;
-    figures.time_ns = cut ? cut->time_ns : 0;
+    figures.time_ns = cut ? standby_taken_ns(&follower.directory, cut) : 0;
     figures.rounds = follower.state.rounds;
     figures.failures = follower.state.failures;
     if (follower.scrub.has_damage && !figures.has_damage)
@@ -108,7 +107,7 @@ static void state_publish(void)
     figures.has_damage = follower.scrub.has_damage;
     follower.state.received_bytes = follower.received_bytes;
     standby_state_write(&follower.directory, &follower.state);
-    standby_source_offer(follower.directory.path, figures.time_ns);
+    standby_source_offer(follower.directory.path, cut ? cut->time_ns : 0);
 }
 
 /* ---- rounds ---- */
@@ -129,6 +128,16 @@ static void round_tell(int rc)
     is_told = true;
 }
 
+/* The scrub keeps its rate with any interval. */
+static void rest_until(uint64_t until_ns)
+{
+    do {
+        if (follow_scrub(&follower))
+            state_publish();
+        standby_sleep_until(least(until_ns, standby_now_ns() + STANDBY_SECOND_NS));
+    } while (standby_now_ns() < until_ns && !standby_is_over());
+}
+
 static int rounds_run(const struct cli_common *common)
 {
     for (uint64_t retry_ns = RETRY_NS; !standby_is_over();) {
@@ -143,12 +152,11 @@ static int rounds_run(const struct cli_common *common)
         if (follower.must_stop)
             return standby_command_fail(common, rc, follower.state.delay);
         round_tell(rc);
-        follow_scrub(&follower);
         /* A followed host answers when it has a newer cut, and so sets the pace. */
         if (rc != LEAT_OK)
-            standby_sleep_until(began_ns + retry_ns);
-        else if (!follower.servers[follower.chosen].is_follower)
-            standby_sleep_until(began_ns + interval_ns);
+            rest_until(began_ns + retry_ns);
+        else
+            rest_until(follower.servers[follower.chosen].is_follower ? 0 : began_ns + interval_ns);
         retry_ns = rc == LEAT_OK ? RETRY_NS : least(2 * retry_ns, larger(interval_ns, RETRY_NS));
     }
     if (standby_is_promoted(&follower.directory))
@@ -164,6 +172,8 @@ static int directory_begin(struct standby_directory *directory)
     if (standby_is_promoted(directory))
         return standby_fail(directory->error, LEAT_EEXISTS,
                             "%s was promoted: delete it, or name a new --dir", directory->path);
+    if (rc == LEAT_OK) /* of a repair that was interrupted */
+        (void)unlinkat(directory->descriptor, FOLLOW_REPAIR_FILE, 0);
     if (rc == LEAT_OK && (rc = standby_load(directory, &follower.stored)) == LEAT_ENOLOG)
         return LEAT_OK;
     if (rc == LEAT_OK && !leat_uuid_equal(&follower.stored->cluster, &follower.config->cluster))

@@ -29,8 +29,7 @@ static bool is_copied(const struct follower *follower, uint32_t index)
     return follower->copies[index].chain.position == follower->target->logs[index].end_pos;
 }
 
-/* SB12. A server whose id is not known yet may have any log. */
-static bool server_has(const struct follow_server *server, const struct standby_log *log)
+bool follow_server_has(const struct follow_server *server, const struct standby_log *log)
 {
     bool has = server->is_follower || server->node_id == 0;
     for (unsigned i = 0; i < LEAT_MEMBERS_MAX; i++)
@@ -49,7 +48,8 @@ static void ranges_list(struct request *request, bool is_first)
         struct standby_range range = follow_range(follower, i);
         bool may_skip = (log->row.flags & LEAT_ROW_TIERED) &&
                         range.chain.position + log->row.segment_bytes <= standby_last_base(log);
-        if (is_copied(follower, i) || !server_has(request->server, log) || (is_first && !may_skip))
+        if (is_copied(follower, i) || !follow_server_has(request->server, log) ||
+            (is_first && !may_skip))
             continue;
         if (is_first) {
             range.flags = STANDBY_RANGE_FIRST;
@@ -174,7 +174,7 @@ int follow_copy(struct follower *follower)
             continue;
         bool is_offered = false;
         for (uint32_t j = 0; j < follower->server_count; j++)
-            is_offered |= server_has(&follower->servers[j], log);
+            is_offered |= follow_server_has(&follower->servers[j], log);
         if (is_offered && request.error != LEAT_OK)
             return request.error;
         /* A server's node may have been replaced by one with another id. */

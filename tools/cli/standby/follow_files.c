@@ -109,7 +109,7 @@ static int file_fail(struct follower *follower, const char *verb, const char *na
     return standby_fail(follower->state.delay, rc, "%s", follower->directory.error);
 }
 
-static bool write_all(int file, const uint8_t *bytes, uint64_t length_bytes, uint64_t at)
+bool follow_write_all(int file, const uint8_t *bytes, uint64_t length_bytes, uint64_t at)
 {
     for (uint64_t done = 0; done < length_bytes;) {
         ssize_t count = pwrite(file, bytes + done, length_bytes - done, (off_t)(at + done));
@@ -128,7 +128,7 @@ static bool zeros_write(int file, uint64_t length_bytes, uint64_t at)
                                                   (off_t)at, (off_t)length_bytes) == 0)
         return true;
     for (uint64_t done = 0; done < length_bytes; done += sizeof(zeros)) {
-        if (!write_all(file, zeros, least(length_bytes - done, sizeof(zeros)), at + done))
+        if (!follow_write_all(file, zeros, least(length_bytes - done, sizeof(zeros)), at + done))
             return false;
     }
     return true;
@@ -162,7 +162,7 @@ static int segment_write(struct follower *follower, uint32_t index, const uint8_
         return file_fail(follower, "open", name);
     bool is_sealed = end_pos == base_pos + row->segment_bytes;
     if ((at == 0 && ftruncate(file, (off_t)row->segment_bytes) != 0) ||
-        !write_all(file, bytes, length_bytes, at) ||
+        !follow_write_all(file, bytes, length_bytes, at) ||
         !zeros_write(file, end_pos - copy->chain.position - length_bytes, at + length_bytes))
         rc = file_fail(follower, "write", name);
     else if (is_sealed && fdatasync(file) != 0)
@@ -254,7 +254,7 @@ int follow_resume(struct follower *follower, uint32_t index)
 
 /* ---- flushing ---- */
 
-static bool name_flush(const struct follower *follower, const char *name)
+bool follow_name_flush(const struct follower *follower, const char *name)
 {
     int file = openat(follower->directory.descriptor, name, O_RDONLY | O_CLOEXEC);
     bool is_flushed = file >= 0 && fdatasync(file) == 0;
@@ -273,8 +273,9 @@ int follow_flush(struct follower *follower)
         struct follow_copy *copy = &follower->copies[i];
         uint32_t log_id = log->row.log_id;
         if ((copy->is_unflushed &&
-             !name_flush(follower, standby_segment_name(log_id, standby_last_base(log), name))) ||
-            (copy->has_new_files && !name_flush(follower, standby_log_name(log_id, name))))
+             !follow_name_flush(follower,
+                                standby_segment_name(log_id, standby_last_base(log), name))) ||
+            (copy->has_new_files && !follow_name_flush(follower, standby_log_name(log_id, name))))
             return flush_fail(follower, i, name);
         copy->is_unflushed = copy->has_new_files = false;
     }

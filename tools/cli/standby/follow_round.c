@@ -3,14 +3,13 @@
  * One round of a follower. See follower.h.
  */
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/local/cut.h"
+#include "common/leat_cli.h"
 #include "standby/follower.h"
-
-/* SB6: a round ends before its hold does. */
-#define ROUND_NS (LEAT_HOLD_NS - 5 * STANDBY_SECOND_NS)
+#include "standby/sweep.h"
 
 #define NEW_DIRECTORY                                                                              \
     "The stored cut is whole, and can be promoted. To follow the main site as it is now, name a "  \
@@ -131,6 +130,41 @@ static int target_store(struct follower *follower)
     return LEAT_OK;
 }
 
+/* ---- the disk holds the stored cut and the round (SB3) ---- */
+
+/* Does nothing while the directory is pinned. */
+static void follow_sweep(struct follower *follower)
+{
+    struct standby_sweep sweep = {.directory = &follower->directory, .stored = follower->stored};
+    if (!standby_exclude_pins(&follower->directory))
+        return;
+    for (uint32_t i = 0; i < follower->target->log_count; i++) {
+        const struct standby_log *log = &follower->target->logs[i];
+        struct follow_copy *copy = &follower->copies[i];
+        if (copy->needs_sweep)
+            copy->needs_sweep =
+                !standby_sweep_log(&sweep, log->row.log_id, copy->start_pos, log->end_pos);
+    }
+    if (follower->needs_sweep)
+        follower->needs_sweep = !standby_sweep_others(&sweep, follower->target);
+    standby_unpin(&follower->directory);
+}
+
+static void space_explain(struct follower *follower)
+{
+    char stored[32], lacking[32], *line = follower->state.delay;
+    uint64_t lacking_bytes = standby_cut_bytes(follower->target);
+    for (uint32_t i = 0; i < follower->target->log_count; i++)
+        lacking_bytes += follower->target->logs[i].end_pos - follower->copies[i].chain.position;
+    size_t length = strlen(line);
+    (void)snprintf(line + length, STANDBY_ERROR_BYTES - length,
+                   ", or enlarge it. The round needs up to %s more. The stored cut keeps its %s "
+                   "until a newer one is whole, even if the main site trims. To give it up "
+                   "instead, stop the follower and empty its directory",
+                   cli_about_bytes(lacking_bytes, lacking),
+                   cli_about_bytes(standby_logs_bytes(follower->stored), stored));
+}
+
 /* ---- the round ---- */
 
 static int target_copy(struct follower *follower)
@@ -144,7 +178,7 @@ int follow_round(struct follower *follower)
 {
     struct standby_cut *cut = NULL;
     follower->state.delay[0] = 0;
-    follower->round_until_ns = standby_now_ns() + ROUND_NS;
+    follower->round_until_ns = standby_now_ns() + FOLLOW_ROUND_NS;
     int rc = follow_servers_take(follower, &cut);
     if (rc != LEAT_OK)
         return rc;
@@ -154,6 +188,8 @@ int follow_round(struct follower *follower)
         free(cut);
     else if ((rc = follow_aim(follower, cut)) == LEAT_OK)
         rc = target_copy(follower);
+    if (rc == LEAT_ENOSPACE && follower->stored)
+        space_explain(follower);
     if (link->socket >= 0 &&
         (standby_link_send(link, STANDBY_DONE, &(uint64_t){rc == LEAT_OK}, 8) != LEAT_OK ||
          standby_link_flush(link) != LEAT_OK))

@@ -3,20 +3,24 @@
  * leat standby follow (docs/internals/standby.md). One thread runs all of this.
  *
  *   follow.c          the command, its loop and its metrics
- *   follow_round.c    one round: takes a cut, has it copied, and stores it (SB1, SB2, SB5)
+ *   follow_round.c    one round: takes a cut, has it copied, and stores it (SB1 to SB3, SB5)
  *   follow_servers.c  the links to the servers (SB11)
  *   follow_copy.c     asks the servers for the frames (SB12)
  *   follow_files.c    how far each log is copied, and its files (SB2, SB4)
- *   follow_sweep.c    deletes the files that are no longer needed (SB3)
  *   follow_scrub.c    verifies the stored cut's files again
+ *   follow_repair.c   fetches a damaged one again
  *
  * A function that fails returns a negative enum leat_error. Tests: tests/system/standby/.
  */
 #ifndef LEAT_TOOLS_STANDBY_FOLLOWER_H
 #define LEAT_TOOLS_STANDBY_FOLLOWER_H
 
+#include "base/local/cut.h"
 #include "standby/link.h"
 #include "standby/state.h"
+
+#define FOLLOW_ROUND_NS    (LEAT_HOLD_NS - 5 * STANDBY_SECOND_NS) /* SB6: it ends before its hold */
+#define FOLLOW_REPAIR_FILE "segment.new"
 
 struct follow_server {
     char name[280]; /* as --from has it */
@@ -47,7 +51,9 @@ struct follow_scrub {
     struct standby_walk walk;
     bool is_running; /* `walk` is within a pass */
     bool has_damage; /* where `walk` stands */
-    uint64_t paid_ns, next_pass_ns;
+    uint64_t paid_ns, next_pass_ns, next_repair_ns;
+    _Atomic uint64_t repairs;
+    char found[STANDBY_ERROR_BYTES]; /* the damage */
 };
 
 struct follower {
@@ -66,7 +72,7 @@ struct follower {
     bool has_new_logs;          /* the directory itself is not flushed */
     bool must_stop;             /* no later round can store a cut safely (SB5) */
     uint64_t round_until_ns;
-    struct standby_walk walk; /* for resuming */
+    struct standby_walk walk; /* for resuming and repairing */
     struct follow_scrub scrub;
 
     struct standby_state state; /* `delay` has the line of the round's first failure */
@@ -101,6 +107,8 @@ int follow_servers_take(struct follower *follower, struct standby_cut **ret_cut)
 
 /* ---- follow_copy.c ---- */
 
+/* SB12. A server whose id is not known yet may have any log. */
+bool follow_server_has(const struct follow_server *server, const struct standby_log *log);
 /* Copies as much of the target as it can. */
 int follow_copy(struct follower *follower);
 
@@ -122,15 +130,19 @@ int follow_write(struct follower *follower, uint32_t index, const uint8_t *bytes
 /* Takes over the frames that an earlier process has left. */
 int follow_resume(struct follower *follower, uint32_t index);
 int follow_flush(struct follower *follower);
+/* Both set errno when they fail. */
+bool follow_write_all(int file, const uint8_t *bytes, uint64_t length_bytes, uint64_t at);
+bool follow_name_flush(const struct follower *follower, const char *name);
 
-/* ---- follow_sweep.c ---- */
+/* ---- follow_repair.c ---- */
 
-/* Does nothing while the directory is pinned. */
-void follow_sweep(struct follower *follower);
+/* `log` is of the stored cut. Empty state.delay first: it gets the line of a failure. */
+int follow_repair(struct follower *follower, const struct standby_log *log, uint64_t base_pos);
 
 /* ---- follow_scrub.c ---- */
 
-/* Verifies as much as storage.scrub allows since the last call, and sets state.damage. */
-void follow_scrub(struct follower *follower);
+/* Verifies as much as storage.scrub allows since the last call, or repairs what it has found.
+ * True: state.damage may have changed. */
+bool follow_scrub(struct follower *follower);
 
 #endif

@@ -13,6 +13,7 @@
 #include "node/audit.h"
 #include "standby/commands.h"
 #include "standby/state.h"
+#include "standby/sweep.h"
 
 #define PROBE_NS    (3 * CLI_SECOND_NS / 2) /* TCP repeats a lost SYN after a second */
 #define FOLLOWER_NS (30 * CLI_SECOND_NS)
@@ -58,6 +59,20 @@ static int drill(struct promoting *promoting)
                : rc;
 }
 
+/* An unfinished round may have filled the disk. */
+static int node_write(struct promoting *promoting)
+{
+    struct standby_directory *directory = &promoting->directory;
+    struct standby_sweep sweep = {.directory = directory, .stored = promoting->cut};
+    int rc = promote_write(&promoting->config, directory, promoting->cut, false, &promoting->old);
+    if (rc != LEAT_ENOSPACE)
+        return rc;
+    (void)standby_sweep_others(&sweep, NULL);
+    if (sweep.bytes == 0)
+        return rc;
+    return promote_write(&promoting->config, directory, promoting->cut, false, &promoting->old);
+}
+
 /* The following goes on if the promotion is refused. Its last round may store a newer cut. */
 static int take_over(struct promoting *promoting)
 {
@@ -71,9 +86,7 @@ static int take_over(struct promoting *promoting)
     promoting->cut = NULL;
     if (rc == LEAT_OK)
         rc = standby_load(directory, &promoting->cut);
-    return rc == LEAT_OK ? promote_write(&promoting->config, directory, promoting->cut, false,
-                                         &promoting->old)
-                         : rc;
+    return rc == LEAT_OK ? node_write(promoting) : rc;
 }
 
 static int promote(struct promoting *promoting, const char *path)

@@ -17,7 +17,7 @@
 #include "standby/directory.h"
 
 /* SB13: could the node of `config` be promoted from this cut? Changes nothing. Call standby_pin()
- * before the cut is loaded. */
+ * before the cut is loaded. What a round has written behind the cut counts as free space. */
 int promote_check(const struct leat_config *config, struct standby_directory *directory,
                   const struct standby_cut *cut);
 

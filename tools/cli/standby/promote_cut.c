@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "standby/promote.h"
+#include "standby/sweep.h"
 
 #define LOG_PATH_BYTES (STANDBY_PATH_BYTES + STANDBY_NAME_BYTES)
 
@@ -52,7 +53,9 @@ static void described_free(struct described *described)
 int promote_check(const struct leat_config *config, struct standby_directory *directory,
                   const struct standby_cut *cut)
 {
-    struct described described = {0};
+    struct standby_sweep sweep = {directory, cut, .only_counts = true};
+    (void)standby_sweep_others(&sweep, NULL);
+    struct described described = {.adoption.spare_bytes = sweep.bytes};
     int rc = describe(directory, cut, &described);
     if (rc == LEAT_OK)
         rc = leat_node_check_promotion(config, &described.adoption, directory->error,

@@ -125,18 +125,20 @@ static void status_read(const struct leat_config *config, struct status *status)
     standby_unpin(directory);
 }
 
-static uint64_t cut_age_ns(const struct standby_cut *cut)
+static uint64_t cut_age_ns(const struct status *status)
 {
-    return larger(leat_now_ns(CLOCK_REALTIME), cut->time_ns) - cut->time_ns;
+    uint64_t taken_ns = standby_taken_ns(&status->directory, status->cut);
+    return larger(leat_now_ns(CLOCK_REALTIME), taken_ns) - taken_ns;
 }
 
-static void cut_put(cJSON *root, const struct standby_cut *cut)
+static void cut_put(cJSON *root, const struct status *status)
 {
+    const struct standby_cut *cut = status->cut;
     char history[17];
     cJSON *object = cJSON_AddObjectToObject(root, "cut");
     (void)snprintf(history, sizeof(history), "%016" PRIx64, cut->history);
     cli_add_number(object, "time_ns", cut->time_ns);
-    cli_add_number(object, "age_ns", cut_age_ns(cut));
+    cli_add_number(object, "age_ns", cut_age_ns(status));
     cJSON_AddStringToObject(object, "history", history);
     cli_add_number(object, "feature_level", cut->feature_level);
     cJSON_AddStringToObject(object, "from", cut->from);
@@ -167,7 +169,7 @@ static void status_put(const struct status *status)
     cli_add_number(root, "received_bytes", status->state.received_bytes);
     cJSON_AddStringToObject(root, "delay", status->state.delay);
     if (status->cut)
-        cut_put(root, status->cut);
+        cut_put(root, status);
     else
         cJSON_AddNullToObject(root, "cut");
     if (status->error != LEAT_OK)
@@ -192,7 +194,7 @@ static void status_print(const struct status *status)
     if (!cut)
         return;
     printf("cut       %s, %s old\n\n%6s  %14s  %10s  NAME\n", cli_date_text(cut->time_ns, date),
-           cli_about_ns(cut_age_ns(cut), about), "LOG", "NEXT OFFSET", "SIZE");
+           cli_about_ns(cut_age_ns(status), about), "LOG", "NEXT OFFSET", "SIZE");
     for (const struct standby_log *log = cut->logs; log < cut->logs + cut->log_count; log++) {
         printf("%6u  %14" PRIu64 "  %10s  ", log->row.log_id, log->end_offset,
                cli_about_bytes(log->end_pos - log->start_pos, about));

@@ -35,6 +35,21 @@ static uint64_t first_extent(const struct standby_walk *walk)
     return leat_frame_extent(&walk->shape, walk->range.chain.position, frame.length_bytes);
 }
 
+static int zeros_check(const struct standby_walk *walk, uint64_t position, uint64_t end_pos)
+{
+    static const uint8_t zeros[16 * LEAT_BLOCK_BYTES];
+    uint8_t bytes[sizeof(zeros)];
+    int rc = LEAT_OK;
+    for (; rc == LEAT_OK && position < end_pos; position += sizeof(zeros)) {
+        size_t length_bytes = least(end_pos - position, sizeof(zeros));
+        rc = walk->fetch(walk->source, walk->range.log_id,
+                         leat_segment_base(&walk->shape, position), position, length_bytes, bytes);
+        if (rc == LEAT_OK && memcmp(bytes, zeros, length_bytes) != 0)
+            rc = LEAT_ECHAIN;
+    }
+    return rc;
+}
+
 /* A bad frame behind good ones is left to the next step. The piece may reach beyond what the node
  * has written to its file, and that step then finds the frame in the arena. */
 static int piece_visit(struct standby_walk *walk, uint64_t length_bytes)
@@ -57,6 +72,8 @@ static int piece_visit(struct standby_walk *walk, uint64_t length_bytes)
         if (used_bytes == 0)
             return at > 0 ? LEAT_OK : rc;
         rc = walk->visit ? walk->visit(walk->visitor, bytes, used_bytes) : LEAT_OK;
+        if (rc == LEAT_OK && walk->checks_pads)
+            rc = zeros_check(walk, range->chain.position + used_bytes, chain.position);
         if (rc != LEAT_OK)
             return rc;
         range->chain = chain;

@@ -27,6 +27,7 @@ struct standby_walk {
     /* Gets verified frames, as FRAMES has them. An error ends the step. NULL: nobody. */
     int (*visit)(void *visitor, const uint8_t *bytes, size_t length_bytes);
     void *visitor;
+    bool checks_pads; /* that their bodies are zero, as a node does. No link carries those */
     struct standby_buffer buffer;
 };
 
