@@ -48,6 +48,8 @@ foreach stage : ['short', 'slow']
     depends: [kafka_depends, tally_depends], env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 900,
     priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
 endforeach
+test('apps promotions', python, args: files('test_promotions.py'), env: apps_env, protocol: 'tap', timeout: 900,
+  depends: [kafka_depends, tally_depends, leat_grpc, leat_kv, leat_sql], priority: 5, suite: ['apps', 'unsanitized', 'slow'])
 
 foreach gateway : ['grpc', 'kafka', 'kv', 'sql']
   test('apps ' + gateway + ' released', python, args: [files('test_released.py'), gateway],

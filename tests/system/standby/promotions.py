@@ -6,12 +6,15 @@ import os
 import shutil
 import struct
 import subprocess
-from collections.abc import Iterable, Iterator, Sequence
+import sys
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
 from cluster import LEAT, PATIENCE, Cluster, Node, check, watched
 from members import IDS, ask, healthy, settings, states, until
+from objects import HOST
+from ports import free_port
 from sites import TIME_AT, Server
 from test_encryption import cert, section
 from test_recover import recover, reports
@@ -48,6 +51,7 @@ class Main:
         self.cluster, self.authority = cluster, authority
         allowed = ",".join(map(str, range(max(11, cluster.nodes[-1].id + 1), IDS + 1)))
         self.servers = [Server(node, allow=allowed) for node in cluster.nodes]
+        self.addresses = [server.address for server in self.servers]  # that followers call
 
     def end_servers(self) -> None:
         end(*(server.process for server in self.servers))
@@ -61,6 +65,23 @@ class Main:
         self.end_servers()
         for node in self.cluster.running():
             node.stop()
+
+
+class LongLink:
+    """Followers that start from now on reach the main site's servers through long_link.py."""
+
+    def __init__(self, main: Main, round_trip_ms: int, bytes_per_s: int) -> None:
+        ports = {free_port(): server.port for server in main.servers}
+        main.addresses, self.cluster = [f"{HOST}:{port}" for port in ports], main.cluster
+        self.words = [sys.executable, Path(__file__).with_name("long_link.py"), "--round-trip-ms", round_trip_ms,
+                      "--rate", bytes_per_s, *(word for pair in ports.items() for word in ("--ports", *pair))]
+        self.start()
+
+    def start(self) -> None:
+        self.process = subprocess.Popen(list(map(str, self.words)), stdout=subprocess.PIPE)
+        self.cluster.helpers.append(self.process)
+        with self.process.stdout as said:
+            check(said.readline(), "the link has not started")
 
 
 def found(cluster: Cluster) -> Main:
@@ -99,18 +120,18 @@ class Standby:
             self.follow(node)
 
     def follow(self, node: Node) -> None:
-        servers = ",".join(server.address for server in self.main.servers)
+        servers = ",".join(self.main.addresses)
         with open(Path(self.cluster.dir, f"follow{node.id}.log"), "ab") as log:
             self.followers[node] = subprocess.Popen(
                 [LEAT, "standby", "follow", "--config", node.config, "--from", servers, "--interval", "100ms"],
                 stderr=log)
         self.cluster.helpers.append(self.followers[node])
 
-    def await_cut(self, time_ns: int) -> None:
+    def await_cut(self, time_ns: int, seconds: int = 60) -> None:
         """Waits until each host has a cut that began after that time."""
         for cut in (directory_of(node) / "cut" for node in self.cluster.nodes):
-            until(cut.exists, "the first cut")
-            until(lambda: struct.unpack_from("<Q", cut.read_bytes(), TIME_AT)[0] > time_ns, "a new cut")
+            until(cut.exists, "the first cut", seconds)
+            until(lambda: struct.unpack_from("<Q", cut.read_bytes(), TIME_AT)[0] > time_ns, "a new cut", seconds)
 
     def catch_up(self, *nodes: Node) -> None:
         """Returns when these hosts, or all, have everything that the idle main site has."""
@@ -125,7 +146,7 @@ class Standby:
         return start_recovered(self.cluster.nodes, lost)
 
     @contextlib.contextmanager
-    def drill(self) -> Iterator[Node]:
+    def drill(self, before_start: Callable[[], object] = lambda: None) -> Iterator[Node]:
         """Of a standby with one host. Yields the drill's node, which serves."""
         place = Path(self.cluster.dir, "drill")
         made = standby(self.node, "promote", "--drill", place)
@@ -133,6 +154,7 @@ class Standby:
         node.config, node.socket, node.data = made["config"], made["socket"], made["data_dir"]
         node.cut_time_ns = made["cut_time_ns"]
         try:
+            before_start()
             start_recovered([node], made["lost"])
             yield node
         finally:
