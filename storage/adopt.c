@@ -18,6 +18,7 @@
 #include "adopt_read.h"
 #include "disk/files.h"
 #include "format_write.h"
+#include "recovery/flush_all.h"
 #include "recovery/recovery.h"
 #include "segments/segments.h"
 #include "state.h"
@@ -207,12 +208,21 @@ static bool flush_entry(void *context, const char *name)
     return !outer->is_failed;
 }
 
+static bool logs_flush(const char *worker_path, uint32_t log_count)
+{
+    struct flushing flushing = {.directory = worker_path};
+    enum flush_all_result flushed = flush_all_new(worker_path, log_count);
+    if (flushed != FLUSH_ALL_DECLINED)
+        return flushed == FLUSH_ALL_DONE;
+    return leat_directory_list(worker_path, flush_entry, &flushing) == LEAT_OK &&
+           !flushing.is_failed;
+}
+
 /* The flushes come last, so that one commit of the file system serves all logs. */
 static int adopt_worker(struct format_logs *journal, const struct leat_identity *identity,
                         uint32_t worker, const char *worker_path)
 {
     struct adopting *adopting = (struct adopting *)journal;
-    struct flushing flushing = {.directory = worker_path};
     uint32_t count = 0;
     int rc = LEAT_OK;
     leat_block_free(journal->records);
@@ -231,8 +241,7 @@ static int adopt_worker(struct format_logs *journal, const struct leat_identity 
                                "worker %u's journal is too small for its logs", worker);
     }
     record_end(adopting, identity);
-    if (rc == LEAT_OK &&
-        (leat_directory_list(worker_path, flush_entry, &flushing) != LEAT_OK || flushing.is_failed))
+    if (rc == LEAT_OK && !logs_flush(worker_path, count))
         rc = failed(adopting, worker_path);
     return rc;
 }

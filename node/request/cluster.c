@@ -17,6 +17,7 @@
 #define PLAN_FOUND_NS    5000000u    /* until a new cluster has its feature level */
 #define PLAN_SETTLE_NS   2000000000u /* a new leader may have been the one that was cut off */
 #define SCAN_ROWS_AS_ONE 2u          /* of the catalogue, for the cost of visiting a log */
+#define RECOVER_ROWS     LEAT_TABLE_SIZE(32768u, 4u) /* of an order, that one pass searches */
 
 static bool cluster_hears(const struct peer_table *peers, uint32_t node_id)
 {
@@ -375,18 +376,23 @@ static void plan_report(const struct request_table *requests,
                     catalogue->nodes[__builtin_ctzll(come)].node_id);
 }
 
-/* MB14. The frames of a thousand logs are spread over passes. */
+/* MB14. Clients wait for the last frame (HI4). Each frame takes a search of the order, so those of
+ * a thousand logs are spread over passes. */
 static void cluster_recover(struct request_table *requests)
 {
     struct node_log *log = worker_log(requests->logs, 0);
     const struct node_catalogue *tail = requests->logs->catalogue->tail;
+    const struct recovery_order *order = requests->env->recovery;
     struct leat_cluster_payload payload;
+    uint32_t left = catalogue_has_nodes(tail) ? RECOVER_ROWS / order->log_count : 0;
     if (!catalogue_has_nodes(tail))
         payload = raise_step(requests, tail);
-    else if (!recovery_next(requests->env->recovery, tail, &payload))
+    else if (!recovery_next(order, tail, &payload))
         return;
     worker_wake(log);
-    (void)log_append(log, LEAT_FRAME_CLUSTER, 0, 0, &payload, sizeof(payload));
+    while (log_append(log, LEAT_FRAME_CLUSTER, 0, 0, &payload, sizeof(payload)) == LEAT_OK &&
+           left > 0 && recovery_next(order, tail, &payload))
+        left--;
     requests->admin->plan_due_ns = requests->env->now_ns + PLAN_AGAIN_NS;
 }
 

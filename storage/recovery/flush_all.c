@@ -4,6 +4,8 @@
  */
 #include "flush_all.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,10 +30,10 @@ static bool kernel_reports_errors(void)
 }
 
 /* Others may not pass syncfs() on to what stores their files, as FUSE does not. */
-static bool file_system_is_known(const struct leat_storage *storage)
+static bool file_system_is_known(const char *path)
 {
     struct statfs system;
-    return statfs(storage->worker_path, &system) == 0 &&
+    return statfs(path, &system) == 0 &&
            (system.f_type == EXT4_SUPER_MAGIC || system.f_type == XFS_SUPER_MAGIC);
 }
 
@@ -53,10 +55,25 @@ static bool logs_lie_beside_journal(const struct leat_storage *storage)
 enum flush_all_result flush_all(const struct leat_storage *storage)
 {
     if (storage->log_count < FLUSH_ALL_LOGS_MIN || !kernel_reports_errors() ||
-        !file_system_is_known(storage) || !logs_lie_beside_journal(storage))
+        !file_system_is_known(storage->worker_path) || !logs_lie_beside_journal(storage))
         return FLUSH_ALL_DECLINED;
     /* syncfs() need not empty the device's cache (CE18), nor report a failure of the file system's
      * own journal. The flush of any file does both. */
     bool is_flushed = syncfs(storage->journal_fd) == 0 && fsync(storage->journal_fd) == 0;
+    return is_flushed ? FLUSH_ALL_DONE : FLUSH_ALL_FAILED;
+}
+
+enum flush_all_result flush_all_new(const char *worker_path, uint32_t log_count)
+{
+    if (log_count < FLUSH_ALL_LOGS_MIN || !kernel_reports_errors() ||
+        !file_system_is_known(worker_path))
+        return FLUSH_ALL_DECLINED;
+    int fd = open(worker_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return FLUSH_ALL_FAILED;
+    bool is_flushed = syncfs(fd) == 0;
+    int saved = errno;
+    close(fd);
+    errno = saved;
     return is_flushed ? FLUSH_ALL_DONE : FLUSH_ALL_FAILED;
 }

@@ -7,6 +7,8 @@
 #ifndef LEAT_STORAGE_FLUSH_ALL_H
 #define LEAT_STORAGE_FLUSH_ALL_H
 
+#include <stdint.h>
+
 struct leat_storage;
 
 enum flush_all_result {
@@ -16,5 +18,8 @@ enum flush_all_result {
 };
 
 enum flush_all_result flush_all(const struct leat_storage *storage);
+/* For a worker's directory that the caller has made, and filled by direct writes. The flush of the
+ * journal must follow, because that empties the device's cache. */
+enum flush_all_result flush_all_new(const char *worker_path, uint32_t log_count);
 
 #endif

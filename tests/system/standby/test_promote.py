@@ -3,11 +3,13 @@
 """leat standby promote makes a cluster of a standby's cut (docs/internals/promotion.md)."""
 import contextlib
 import itertools
+import os
 import re
 import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -134,7 +136,7 @@ def sb7_a_drill_changes_nothing(cluster: Cluster) -> None:
     with following(main, 11) as site:
         site.catch_up()
         sealed = {path: path.read_bytes() for path in sorted(directory_of(site.node).glob("log-3/*.segment"))[:3]}
-        objects, load = dict(store.objects), Load([old], rate=200)
+        objects, load, info = dict(store.objects), Load([old], rate=200), ask(old, "log", "info", "big")
         with site.drill() as node:
             check(is_empty(site.node.data), "the drill has used the real data directory")
             keeper = Keeper(node, store)
@@ -152,6 +154,8 @@ def sb7_a_drill_changes_nothing(cluster: Cluster) -> None:
         check(store.objects == objects, "the drill has changed the store")
         check(all(path.read_bytes() == data for path, data in sealed.items()), "the drill has changed the standby")
         same(states(old), {1: "active"})
+        same(ask(old, "log", "info", "big"), info)
+        check(records(old, "tiered") == tiered and records(old, "big") == big, "the drill has changed the main site")
         big += write(old, "big", 5)
         site.catch_up()
         main.stop()
@@ -236,16 +240,23 @@ def bytes_written(node: Node, place: Path) -> int:
     return int(counted[0])
 
 
+def fill_to(node: Node, log: str, position: int) -> None:
+    """The log then ends within a record of that position."""
+    size = 32 << 10
+    while (count := min((position - ask(node, "tail-position", log)["position"]) // size, 2048)) > 0:
+        run(node, "append", "--log", log, "--raw", "--size", size, data=b"x" * size * -(-count // 2))
+
+
 def the_bytes_of_a_promotion_do_not_grow_with_sealed_segments(cluster: Cluster) -> None:
-    """A copy of the larger log would write three times as much."""
+    """LEAT_SEALED_MIB is the larger log's size (128), and needs twice that of disk. The budget is meant for 4096."""
     main, old, counts = found(cluster), cluster.nodes[0], []
-    create(old, "big")
+    run(old, "log", "create", "big", "--segment", "4MiB", "--arena", "16MiB")
     with following(main, 11) as site:
-        for mib in 1, 64:
-            write_mib(old, "big", mib)
-            site.catch_up()
+        for mib in 32, int(os.environ.get("LEAT_SEALED_MIB", 128)):
+            fill_to(old, "big", (mib + 2) * MIB)
+            site.await_cut(time.time_ns(), seconds=60 + mib)
             counts.append(bytes_written(site.node, Path(site.cluster.dir, f"drill{mib}")))
-    print(f"# bytes written with 1 and 65 MiB: {counts}")
+            print(f"# with {mib} MiB of sealed segments, a promotion writes {counts[-1]} bytes")
     check(counts[1] <= 1.1 * counts[0], f"bytes written: {counts}")
 
 
@@ -261,7 +272,13 @@ def a_thousand_logs_are_promoted(cluster: Cluster) -> None:
         secure(site.node, cluster.dir, workers=1)
         refuses(site.node, *PROMOTE, saying="more than 1024 logs")
         secure(site.node, cluster.dir, workers=1, journal="64MiB")
+        counts = Path(site.cluster.dir, "flushes")
+        standby(site.node, *PROMOTE, enter=["strace", "-f", "--seccomp-bpf", "-e", "trace=fsync", "-o", str(counts)])
         site.promote()
+        flushes, writes = counts.read_text().count("fsync("), site.node.answer()["disk"]["journal_writes"]
+        print(f"# {flushes} flushes in the promotion, and {writes} journal writes until the plan is applied")
+        has_syncfs = must_run("stat", "-f", "-c", "%T", site.cluster.dir).stdout.strip() in ("ext2/ext3", "xfs")
+        check((flushes < 50 or not has_syncfs) and writes < 200, "the flushes or the writes grow with the logs")
         same(sorted(map(int, run(site.node, "tail", "--topic", "t", "--from", 0).stdout.split())), list(range(2000)))
 
 
