@@ -22,6 +22,7 @@ class Leat(Stream):
     ack = level = "durable"
     durability = "a majority has written it with O_DIRECT and flushed it"
     net, mtu, pace, is_encrypted = "memif", 1500, "0", False
+    numbers: tuple[int, ...] = NODES
 
     def leat(self, *words: object) -> str:
         return call(os.path.join(self.build, "tools", "leat"), *words)
@@ -39,7 +40,7 @@ class Leat(Stream):
     def configure(self, cluster: uuid.UUID, number: int) -> str:
         subnet = f"127.{1 + cluster.bytes[0] % 254}.{cluster.bytes[1]}" if self.net == "udp" else "10.77.0"
         settings = {
-            "cluster": str(cluster), "node": number, "nodes": [{"id": i, "ip": f"{subnet}.{i}"} for i in NODES],
+            "cluster": str(cluster), "node": number, "nodes": [{"id": i, "ip": f"{subnet}.{i}"} for i in self.numbers],
             "net": {"kind": self.net, "mtu": self.mtu, **({"memif_dir": "memif"} if self.net == "memif" else {})},
             "socket": self.socket(number), "storage": {"data_dir": f"data{number}"},
             "memory": {"arena_dir": self.memory()}, "worker": {"idle": "block", "pace": self.pace},
@@ -61,17 +62,17 @@ class Leat(Stream):
 
     def leader(self) -> int:
         """0 until all nodes name the same one."""
-        named = {self.log_at(number).get("leader", 0) for number in NODES}
+        named = {self.log_at(number).get("leader", 0) for number in self.numbers}
         return int(named.pop()) if len(named) == 1 else 0
 
     def start(self) -> None:
         cluster = uuid.uuid4()
         if self.is_encrypted:
             self.leat("cert", "init", "--dir", self.folder, "--cluster", cluster)
-        paths = [self.configure(cluster, number) for number in NODES]
+        paths = [self.configure(cluster, number) for number in self.numbers]
         for path in paths:
             self.leat("format", "--config", path)
-        for number, path in zip(NODES, paths):
+        for number, path in zip(self.numbers, paths):
             self.spawn(number, *self.launcher, os.path.join(self.build, "tools", "leatd"), "--config", path)
 
     def logbench(self, *words: object) -> list[Any]:
@@ -92,11 +93,12 @@ class Leat(Stream):
 
     def run(self, point: Point, warm: float, seconds: float) -> Figures:
         leader = self.wait(self.leader, "a leader")
-        host = leader % len(NODES) + 1 if point.at_follower else leader
+        host = leader % len(self.numbers) + 1 if point.at_follower else leader
         before_s = self.servers_cpu_s()
         seen = self.logbench("append", "--attach", self.socket(host), "--ack", self.ack, "--size", point.size,
                              "--inflight", point.inflight, *(("--rate", point.rate) if point.rate else ()),
                              *(("--partitions", point.partitions) if point.partitions else ()),
+                             *(("--clients", point.clients) if point.clients > 1 else ()),
                              *(("--linger", point.linger) if point.linger else ()),
                              "--warm", warm, "--seconds", seconds, "--no-limits")[0]
         return {**seen, **{f"{name}_us": seen["latency_us"][name] for name in ("p50", "p99", "p999", "max")},

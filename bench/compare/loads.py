@@ -19,6 +19,7 @@ class Point(NamedTuple):
     at_follower: bool = False
     partitions: int = 0  # Leat only: keyed records for a topic, instead of the default log
     linger: str = ""
+    clients: int = 1  # Leat only: each has `inflight` appends in flight
 
     @property
     def name(self) -> str:

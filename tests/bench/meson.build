@@ -29,6 +29,8 @@ test('bench verdicts', python, args: files('test_verdicts.py'),
   protocol: 'tap', timeout: 60, suite: 'unsanitized')
 test('bench pairs', python, args: files('test_pairs.py'),
   protocol: 'tap', timeout: 60, suite: 'unsanitized')
+test('bench standby', python, args: [files('test_standby.py'), meson.project_build_root()],
+  depends: [logbench, leatd, leat], env: system_env, protocol: 'tap', timeout: 600, suite: ['system', 'unsanitized', 'slow'])
 test('bench paired', python, args: [files('test_paired.py'), meson.project_build_root()],
   depends: [logbench, leatd, leat, libleat.get_shared_lib(), libservice, libjni, leat_grpc], env: system_env,
   protocol: 'tap', timeout: 900, is_parallel: false, suite: ['system', 'unsanitized', 'slow', 'quiet'])
