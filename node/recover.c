@@ -25,6 +25,7 @@
 #include "topics.h"
 
 #define RECOVER_PATH_BYTES (LEAT_CONFIG_TEXT_BYTES + 32u)
+#define DRILL_REPORT_MAGIC 0x4c495244u /* "DRIL", in place of RECOVERY_REPORT_MAGIC (SB15) */
 
 struct refusal {
     char *text;
@@ -42,6 +43,19 @@ __attribute__((format(printf, 3, 4))) static int refuse(struct refusal refusal, 
 }
 
 /* ---- files ---- */
+
+static bool has_file(const struct leat_config *config, const char *name)
+{
+    char path[RECOVER_PATH_BYTES];
+    snprintf(path, sizeof(path), "%s/%s", config->data_dir, name);
+    return access(path, F_OK) == 0;
+}
+
+static uint32_t report_magic(const struct leat_config *config)
+{
+    return config->is_drill || has_file(config, LEAT_DRILL_FILE) ? DRILL_REPORT_MAGIC
+                                                                 : RECOVERY_REPORT_MAGIC;
+}
 
 /* An order has room for 1,024 logs at least, as in release 0.2.0. */
 static size_t order_bytes(const struct recovery_order *order)
@@ -122,6 +136,14 @@ static int file_read(const char *path, struct recovery_file *file, size_t count,
     if (behind < offsetof(struct recovery_forks, offsets) || behind != forks_bytes(forks) ||
         forks->crc != forks_crc(forks))
         forks->count = 0;
+    if (done == count && magic == RECOVERY_REPORT_MAGIC && file->magic == DRILL_REPORT_MAGIC)
+        return refuse(refusal, LEAT_EINVAL,
+                      "%s is the report of a drill: make it again, with the node's own "
+                      "configuration",
+                      path);
+    if (done == count && magic == DRILL_REPORT_MAGIC && file->magic == RECOVERY_REPORT_MAGIC)
+        return refuse(refusal, LEAT_EINVAL, "%s is not the report of a drill, but %s is a drill's",
+                      path, config->path);
     if (done < count || file->magic != magic || file->version != RECOVERY_VERSION ||
         file->crc != file_crc(file, count))
         return refuse(refusal, LEAT_ECORRUPT,
@@ -161,9 +183,7 @@ static int order_rename(const struct leat_config *config, const char *from, cons
 /* SB10: without an order it would call the main site's nodes, and drop its copies. */
 static int check_not_promoted(const struct leat_config *config, struct refusal refusal)
 {
-    char path[RECOVER_PATH_BYTES];
-    snprintf(path, sizeof(path), "%s/" LEAT_PROMOTED_FILE, config->data_dir);
-    if (access(path, F_OK) != 0)
+    if (!has_file(config, LEAT_PROMOTED_FILE))
         return LEAT_OK;
     return refuse(refusal, LEAT_ECONFIG, "the promotion in %s is not finished: run %s",
                   config->data_dir,
@@ -328,7 +348,7 @@ static int report_make(const struct leat_config *config, struct recovery_report 
     if (survey.misfit || !recovery_report_is_sane(report))
         return refuse(refusal, LEAT_ECORRUPT, "log 0 in %s is unreadable: count this node as lost",
                       config->data_dir);
-    file_seal(&report->file, REPORT_BYTES, RECOVERY_REPORT_MAGIC, &config->cluster);
+    file_seal(&report->file, REPORT_BYTES, report_magic(config), &config->cluster);
     return LEAT_OK;
 }
 
@@ -383,7 +403,7 @@ static int reports_read(struct reports *reports, const struct leat_config *confi
     struct recovery_report *report = calloc(1, sizeof(*report));
     if (!report)
         return refuse(refusal, LEAT_ENOMEM, "out of memory");
-    int rc = path ? file_read(path, &report->file, REPORT_BYTES, RECOVERY_REPORT_MAGIC,
+    int rc = path ? file_read(path, &report->file, REPORT_BYTES, report_magic(config),
                               &report->commits, config, refusal)
                   : report_make(config, report, refusal);
     if (rc == LEAT_OK && !recovery_report_is_sane(report))
@@ -413,6 +433,23 @@ static bool order_is_confirmed(const struct recovery_order *order,
     return recovery->confirm(recovery->context, recovery_id(order));
 }
 
+/* SB15: no copy names the other promoted nodes, so only the configuration knows of them. */
+static int check_hosts(const struct leat_config *config, const struct recovery_order *order,
+                       struct refusal refusal)
+{
+    if (!has_file(config, LEAT_PROMOTED_FILE) || has_file(config, "recovery"))
+        return LEAT_OK;
+    for (uint32_t i = 0; i < config->node_count; i++) {
+        uint32_t node_id = config->nodes[i].id;
+        if (!recovery_has_survivor(order, node_id) && !recovery_bans(order, node_id))
+            return refuse(refusal, LEAT_EINVAL,
+                          "node %" PRIu32 " of the standby has no report: promote it and give its "
+                          "report, or add it to --lost",
+                          node_id);
+    }
+    return LEAT_OK;
+}
+
 static int order_make(const struct leat_config *config, const struct leat_recovery *recovery,
                       const struct reports *reports, struct refusal refusal)
 {
@@ -423,6 +460,8 @@ static int order_make(const struct leat_config *config, const struct leat_recove
     int rc =
         recovery_plan((const struct recovery_report *const *)reports->all, reports->count,
                       recovery->lost, recovery->lost_count, order, refusal.text, refusal.bytes);
+    if (rc == LEAT_OK)
+        rc = check_hosts(config, order, refusal);
     if (rc == LEAT_OK)
         file_seal(&order->file, order_bytes(order), RECOVERY_ORDER_MAGIC, &config->cluster);
     if (rc == LEAT_OK && !order_is_confirmed(order, recovery))

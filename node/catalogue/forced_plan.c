@@ -138,6 +138,46 @@ static bool is_promoted(const struct recovery_report *report)
     return copy && copy->name == LEAT_NAME_FOUNDER;
 }
 
+/* A cut has only committed frames. So of two cuts of one history, the longer copy has the shorter
+ * one's last term at that position, if its runs reach back so far. */
+static bool copies_have_forked(const struct recovery_copy *a, const struct recovery_copy *b)
+{
+    const struct recovery_copy *shorter = a->end_pos <= b->end_pos ? a : b;
+    const struct recovery_copy *longer = shorter == a ? b : a;
+    uint32_t term = copy_term_at(shorter, shorter->end_pos - 1),
+             other = copy_term_at(longer, shorter->end_pos - 1);
+    return other != 0 ? other != term : longer->runs[0].term < term;
+}
+
+static bool reports_have_forked(const struct recovery_report *a, const struct recovery_report *b)
+{
+    if (a->catalogue.labels[0].history != b->catalogue.labels[0].history)
+        return true;
+    for (const struct recovery_copy *copy = a->copies; copy < a->copies + a->copy_count; copy++) {
+        const struct recovery_copy *other = copy_of(b, copy->row.log_id);
+        if (other && !copy->damaged && !other->damaged && copies_have_forked(copy, other))
+            return true;
+    }
+    return false;
+}
+
+/* SB15: the longest copy of each log is the newest only within one history. */
+static int check_one_history(const struct planning *plan)
+{
+    for (uint32_t i = 0; i < plan->count; i++) {
+        for (uint32_t k = i + 1; k < plan->count; k++) {
+            if (reports_have_forked(plan->reports[i], plan->reports[k]))
+                return refuse(plan,
+                              "the cuts of nodes %" PRIu32 " and %" PRIu32
+                              " have different histories, because the main site lost records "
+                              "between them: see each cut's time in 'leat standby status', leave "
+                              "out the reports of the older history, and add their nodes to --lost",
+                              plan->reports[i]->node.node_id, plan->reports[k]->node.node_id);
+        }
+    }
+    return LEAT_OK;
+}
+
 static bool is_retired(const struct planning *plan, uint32_t node_id)
 {
     const struct node_catalogue *catalogue = &plan->source->catalogue;
@@ -228,7 +268,7 @@ static int plan_nodes(const struct planning *plan)
     int rc = LEAT_OK;
     for (uint32_t i = 0; i < plan->count && rc == LEAT_OK; i++)
         rc = check_survivor(plan, plan->reports[i]);
-    return rc;
+    return rc == LEAT_OK && plan->is_promotion ? check_one_history(plan) : rc;
 }
 
 /* MB14: no version or name that any survivor knows is issued again. */

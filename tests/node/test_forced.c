@@ -196,11 +196,45 @@ static void sb9_an_equal_mirror_gets_no_vote_in_another_recovery(void **state)
     assert_non_null(strstr(why, "node 1 was not promoted"));
 }
 
+static void sb15_promoted_nodes_need_one_history(void **state)
+{
+    (void)state;
+    const uint32_t lost[] = {1, 2, 3, 4, 5};
+    const struct recovery_report *const all[] = {&reports[0], &reports[1]};
+    const struct {
+        struct leat_run runs[2]; /* of the longer copy. The other has term 2 from 200 to 1000 */
+        int rc;
+    } cases[] = {
+        {{{.first_pos = 200, .term = 2}, {.first_pos = 1000, .term = 3}}, LEAT_OK},
+        {{{.first_pos = 200, .term = 2}, {.first_pos = 992, .term = 3}}, LEAT_EINVAL},
+        {{{.first_pos = 1200, .term = 3}, {.first_pos = 1400, .term = 4}}, LEAT_OK},
+        {{{.first_pos = 1200, .term = 1}, {.first_pos = 1400, .term = 4}}, LEAT_EINVAL},
+    };
+    reports[0].node.node_id = 101;
+    reports[1].node.node_id = 102;
+    reports[0].catalogue.labels[0].history = 7;
+    assert_int_equal(recovery_plan(all, 2, lost, 5, &order, why, sizeof(why)), LEAT_EINVAL);
+    assert_non_null(strstr(why, "nodes 101 and 102 have different histories"));
+    reports[1].catalogue.labels[0].history = 7;
+    for (unsigned i = 0; i < 2 * sizeof(cases) / sizeof(cases[0]); i++) {
+        struct recovery_copy *longer = &reports[i % 2].copies[1];
+        struct recovery_copy *shorter = &reports[1 - i % 2].copies[1];
+        shorter->end_pos = shorter->commit_d = 1000;
+        shorter->run_count = 1;
+        shorter->runs[0] = (struct leat_run){.first_pos = 200, .term = 2};
+        longer->end_pos = longer->commit_d = 2000;
+        longer->run_count = 2;
+        memcpy(longer->runs, cases[i / 2].runs, sizeof(cases[0].runs));
+        assert_int_equal(recovery_plan(all, 2, lost, 5, &order, why, sizeof(why)), cases[i / 2].rc);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(sb9_promoted_nodes_with_the_newest_cut_vote, set_up),
         cmocka_unit_test_setup(sb9_an_equal_mirror_gets_no_vote_in_another_recovery, set_up),
+        cmocka_unit_test_setup(sb15_promoted_nodes_need_one_history, set_up),
         cmocka_unit_test_setup(a_mirror_is_no_surviving_voter, set_up),
         cmocka_unit_test_setup(the_longest_copy_wins_although_it_knows_a_lower_commit, set_up),
         cmocka_unit_test_setup(a_later_branch_without_the_highest_commit_loses, set_up),

@@ -20,10 +20,11 @@ from fake_store import FakeStore
 from members import (MIB, Load, add_client, ask, audit, create, fill, healthy, refused, replicas, run, settings, states,
                      until)
 from objects import Keeper
-from promotions import SMALL, Main, Standby, directory_of, end, following, found, is_empty, secure, segments, standby
+from promotions import (SMALL, Main, Standby, directory_of, end, following, found, is_empty, secure, segments, standby,
+                        start_recovered)
 from test_encryption import section
 from test_owners import same
-from test_recover import records, recover, recover_all
+from test_recover import records, recover, recover_all, reports
 
 PROMOTE = "promote", "--main-is-off"
 NUMBERS = itertools.count()
@@ -230,6 +231,64 @@ def sb9_a_host_with_an_older_cut_catches_up(cluster: Cluster) -> None:
         check((records(site.node, "default"), records(site.node, "new")) == (data, new), "node 11 lacks records")
 
 
+def sb15_a_recovery_needs_every_host_and_no_drill(cluster: Cluster) -> None:
+    main = found(cluster)
+    data = write(cluster.nodes[0], "default", 5)
+    with following(main, 11, 12, 13) as site:
+        site.catch_up()
+        main.lose()
+        first, second, third = site.cluster.nodes
+        drill, stale = Node(site.cluster, third.id), Path(site.cluster.dir, "drill.report")
+        drill.config = standby(third, "promote", "--drill", Path(site.cluster.dir, "drill"))["config"]
+        recover(drill, "--report", stale)
+        for node in first, second:
+            standby(node, *PROMOTE)
+        paths = reports([first, second])
+        for node, given, saying in [(first, [], "node 12 of the standby has no report"),
+                                    (first, paths, "node 13 of the standby has no report"),
+                                    (first, [*paths, stale], "drill.report is the report of a drill"),
+                                    (drill, paths, "node11.report is not the report of a drill")]:
+            text = recover(node, "--lost", 1, *given, "--yes", code=1)
+            check(saying in text, f"expected '{saying}' in: {text}")
+        start_recovered([first, second], [1, 13])
+        same(records(first, "default"), data)
+
+
+def sb15_hosts_with_different_histories_are_not_joined(cluster: Cluster) -> None:
+    """Host 11 has the longer log, but the main site has lost its records, and acknowledged others."""
+    main, old = found(cluster), cluster.nodes[0]
+    healthy(old)
+    old.stop()
+    write(cluster.nodes[1], "default", 500)
+    with following(main, 11, 12) as site:
+        stale, fresh = site.cluster.nodes
+        site.catch_up()
+        end(*site.followers.values())
+        for node in cluster.nodes[1:]:
+            node.power_cut()
+        recover_all([old], "2,3")
+        data = write(old, "default", 5)
+        shutil.rmtree(directory_of(fresh))
+        site.follow(fresh)
+        site.catch_up(fresh)
+        main.lose()
+        for node in stale, fresh:
+            standby(node, *PROMOTE)
+        text = recover(fresh, "--lost", "1,2,3", *reports([stale]), "--yes", code=1)
+        check("nodes 11 and 12 have different histories" in text, text)
+        start_recovered([fresh], [1, 11])
+        same(records(fresh, "default"), data)
+
+
+def a_standby_host_is_not_formatted(cluster: Cluster) -> None:
+    with lost_main(cluster) as (site, _):
+        done = subprocess.run([LEAT, "format", "--config", site.node.config], capture_output=True, text=True,
+                              check=False)
+        check(done.returncode == 1 and "leat standby promote" in done.stderr and is_empty(site.node.data), f"{done}")
+        standby(site.node, *PROMOTE)
+        refuses(site.node, "status", saying="was promoted already")
+
+
 def bytes_written(node: Node, place: Path) -> int:
     """By a drill's promotion and recovery. The shell's counter includes its children."""
     script = ('"$0" standby promote --config "$1" --drill "$2" && "$0" recover --config "$2/leat.yaml" --lost 1 --yes '
@@ -372,6 +431,10 @@ TESTS = [
     ("sb7 a drill changes nothing", sb7_a_drill_changes_nothing, settings(1)),
     ("sb9 a switch and a failback lose nothing", sb9_a_switch_and_a_failback_lose_nothing, settings(3)),
     ("sb9 a host with an older cut catches up", sb9_a_host_with_an_older_cut_catches_up, settings(3)),
+    ("sb15 a recovery needs every host and no drill", sb15_a_recovery_needs_every_host_and_no_drill, settings(1)),
+    ("sb15 hosts with different histories are not joined", sb15_hosts_with_different_histories_are_not_joined,
+     settings(3)),
+    ("a standby host is not formatted", a_standby_host_is_not_formatted, settings(1)),
     ("the bytes of a promotion do not grow with sealed segments",
      the_bytes_of_a_promotion_do_not_grow_with_sealed_segments, settings(1)),
     ("a thousand logs are promoted", a_thousand_logs_are_promoted, settings(1, workers=2)),

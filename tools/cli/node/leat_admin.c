@@ -11,6 +11,7 @@
 #include "node/node.h"
 #include "service/commands.h"
 #include "common/founding_level.h"
+#include "standby/directory.h"
 
 static const char transfer_help[] =
     "usage: leat transfer LOG [--to NODE] [--json] [--socket PATH | --config FILE]\n"
@@ -188,6 +189,23 @@ int cli_fence(int count, char **arguments)
 
 /* ---- format ---- */
 
+/* A node that is not formatted asks for this command, which would found an empty cluster. */
+static int format_refuse_standby(const struct leat_config *config)
+{
+    struct standby_directory directory;
+    char path[STANDBY_PATH_BYTES];
+    standby_default_path(config->data_dir, path);
+    bool is_standby =
+        standby_open(&directory, path, false) == LEAT_OK && !standby_is_promoted(&directory);
+    standby_close(&directory);
+    if (!is_standby)
+        return CLI_OK;
+    return cli_fail(CLI_FAILED, LEAT_EEXISTS,
+                    "format: this host is a standby: run 'leat standby promote' to make a node of "
+                    "its copy, or delete %s for an empty node",
+                    path);
+}
+
 int cli_format(int count, char **arguments)
 {
     struct cli_common common = {.name = "format", .help = format_help};
@@ -212,6 +230,8 @@ int cli_format(int count, char **arguments)
     if (leat_config_read(common.config, &config, error, sizeof(error)) != LEAT_OK ||
         leat_node_check(&config, common.config, error, sizeof(error)) != LEAT_OK)
         return cli_fail(CLI_USAGE, LEAT_ECONFIG, "%s", error);
+    if (!token && (exit_code = format_refuse_standby(&config)) != CLI_OK)
+        return exit_code;
     int rc = token ? leat_node_format_join(&config, token, error, sizeof(error))
                    : leat_node_format(&config, founding, error, sizeof(error));
     if (rc != LEAT_OK)

@@ -64,8 +64,9 @@ static int wait_fail(const struct cli_common *common, struct status *status, con
     bool is_following = standby_is_locked(&status->directory);
     if (is_following && busy[0] && !status->state.delay[0])
         return cli_fail(CLI_UNKNOWN, LEAT_EDEADLINE,
-                        "%s: log '%s' still changes: stop the programs that append", common->name,
-                        busy);
+                        "%s: log '%s' still changes: stop the programs that append, and the "
+                        "gateways and services",
+                        common->name, busy);
     return cli_fail(CLI_UNKNOWN, LEAT_EDEADLINE, "%s: no two new cuts came in time: %s",
                     common->name,
                     !is_following            ? "no follower runs"
@@ -113,6 +114,7 @@ static int cuts_await(const struct cli_common *common, struct status *status)
 static void status_read(const struct leat_config *config, struct status *status)
 {
     struct standby_directory *directory = &status->directory;
+    char origin[LEAT_PATH_BYTES];
     standby_state_read(directory, &status->state);
     status->is_promoted = standby_is_promoted(directory);
     status->is_following = !status->is_promoted && standby_is_locked(directory);
@@ -122,6 +124,9 @@ static void status_read(const struct leat_config *config, struct status *status)
     if (rc == LEAT_OK && status->state.damage[0])
         rc = standby_fail(directory->error, LEAT_ECORRUPT, "%s", status->state.damage);
     status->error = rc == LEAT_OK ? promote_check(config, directory, status->cut) : rc;
+    if (status->error == LEAT_EEXISTS && status->is_promoted && leat_node_origin(config, origin))
+        (void)standby_fail(directory->error, LEAT_EEXISTS, "it was promoted already, into %s",
+                           config->data_dir);
     standby_unpin(directory);
 }
 
