@@ -30,3 +30,7 @@
       ansible.builtin.import_role: {name: leat, tasks_from: converted}
     - name: Check the cluster
       ansible.builtin.import_role: {name: leat, tasks_from: healthy}
+
+- name: Run the standby
+  import_playbook: standby.yml
+  vars: {leat_if_listed: true}

@@ -4,3 +4,6 @@
 - import_playbook: tune.yml
 - import_playbook: join.yml
 - import_playbook: gateways.yml
+- name: Run the standby
+  import_playbook: standby.yml
+  vars: {leat_if_listed: true}

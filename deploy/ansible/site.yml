@@ -13,3 +13,7 @@
   tasks:
     - name: Check
       ansible.builtin.import_role: {name: leat, tasks_from: healthy}
+
+- name: Run the standby
+  import_playbook: standby.yml
+  vars: {leat_if_listed: true}

@@ -1,7 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 # Installs the packages and the inventory's configuration, and restarts one node at a time. The play
 # stops at the first node before or after which the cluster is not healthy, or before which it has
-# warnings. The gateways restart after the last node.
+# warnings. The gateways restart after the last node. A standby comes first, because it stores no cut
+# that is newer than its programs.
+- name: Upgrade the standby
+  hosts: "{{ groups.leat_standby | default([]) }}"
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Check the inventory
+      ansible.builtin.import_role: {name: leat, tasks_from: two_sites}
+    - name: Followers
+      ansible.builtin.import_role: {name: leat, tasks_from: follower}
+
 - name: Upgrade one node at a time
   hosts: leat
   become: true
@@ -41,3 +52,15 @@
       changed_when: "'changed' in leat_old_sql.stdout"
     - name: Gateways
       ansible.builtin.import_role: {name: leat, tasks_from: gateways}
+
+- name: Upgrade the standby's servers
+  hosts: "{{ groups.leat_standby + ['leat'] if groups.leat_standby | default([]) else [] }}"
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Servers
+      ansible.builtin.import_role: {name: leat, tasks_from: server}
+      when: inventory_hostname in leat_server_hosts
+    - name: Check the standby
+      ansible.builtin.import_role: {name: leat, tasks_from: following}
+      when: inventory_hostname in leat_standby_hosts

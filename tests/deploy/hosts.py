@@ -109,7 +109,7 @@ class Rack:
     def __exit__(self, failure, *_):
         for host in self.hosts:
             if failure and host.pid and host.process.poll() is None:
-                said = host.shell("journalctl -u leat -n 15 -o cat", code=None).stdout
+                said = host.shell("journalctl -u leat -u 'leat-standby-*' -u leat-drill -n 15 -o cat", code=None).stdout
                 print("".join(f"# {host.name}: {line}\n" for line in said.splitlines()), end="", file=sys.stderr)
             host.close()
         run("ip", "netns", "delete", self.namespace, code=None)

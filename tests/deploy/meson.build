@@ -5,3 +5,5 @@ foreach name, words : {'deploy': 'install', 'deploy, conversion': 'converted',
   test(name, python, args: [files('test_deploy.py'), words], depends: [leat, ledger, tally], env: system_env,
     protocol: 'tap', timeout: 2400, suite: ['system', 'unsanitized', 'slow'])
 endforeach
+test('deploy, standby', python, args: [files('test_deploy.py'), 'standby'], depends: [leat, leatd], env: system_env,
+  protocol: 'tap', timeout: 4800, suite: ['system', 'unsanitized', 'slow'])

@@ -13,12 +13,20 @@ from hosts import HERE, Host, image_for, own_cgroup, run
 SOURCE = os.path.join(HERE, "..", "..")
 PACKAGES = "leat-server", "leat-tools", "leat-sql", "leat-grpc", "leat-kafka", "leat-kv", "libleat0"
 PACKAGED = sorted(path for path in Path(SOURCE).iterdir() if not path.name.startswith((".", "build", "dist", "tests")))
+NEXT = "+next"
+ASK_KV = """python3 -c '
+import socket, sys
+with socket.create_connection(("127.0.0.1", 6379)) as link, link.makefile("rw", newline="") as file:
+    file.write("AUTH app secret\\r\\n" + sys.argv[1] + "\\r\\n")
+    file.flush()
+    print(file.readline().strip(), file.readline().strip())
+' """
 
 
 class Playbooks:
     def __init__(self, cluster, packages, source=SOURCE):
         self.source = source
-        self.path, self.hosts = os.path.join(cluster.dir, "inventory.json"), {}
+        self.path, self.hosts, self.standby = os.path.join(cluster.dir, "inventory.json"), {}, {}
         self.variables = {
             "leat_cluster": cluster.uuid, "leat_packages": packages, "leat_metrics": "127.0.0.1:9400",
             "leat_net": {"kind": "af_packet", "interface": "eth0"}, "leat_health_seconds": 240,
@@ -35,7 +43,9 @@ class Playbooks:
     def play(self, name, *options, code=0):
         """Returns the output, and how many tasks changed something."""
         with open(self.path, "w", encoding="utf-8") as file:
-            json.dump({"leat": {"vars": self.variables, "hosts": self.hosts}}, file)
+            json.dump({"all": {"vars": self.variables}, "leat": {"hosts": self.hosts},
+                       "leat_standby": {"hosts": self.standby}} if self.standby else
+                      {"leat": {"vars": self.variables, "hosts": self.hosts}}, file)
         env = {**os.environ, "LC_ALL": "C.UTF-8", "ANSIBLE_HOME": os.path.dirname(self.path)}
         out = run("ansible-playbook", "-i", self.path, name, *options, code=code, env=env,
                   cwd=os.path.join(self.source, "deploy", "ansible")).stdout
@@ -51,6 +61,21 @@ def package(source, dist):
     env = {**os.environ, "CCACHE_DIR": run("ccache", "--get-config", "cache_dir").stdout.strip(),
            "DEB_CFLAGS_APPEND": "-g0", "DPKG_DEB_COMPRESSOR_TYPE": "gzip"}
     run(f"{source}/tools/package.sh", "--out", dist, env=env)
+
+
+def next_version(packages, folder):
+    """The same programs under a higher version."""
+    os.mkdir(folder)
+    for package in packages:
+        tree = os.path.join(folder, "tree")
+        run("dpkg-deb", "--raw-extract", package, tree)
+        version = run("dpkg-deb", "--field", package, "Version").stdout.strip()
+        with open(os.path.join(tree, "DEBIAN", "control"), "r+", encoding="utf-8") as file:
+            text = file.read().replace(version, version + NEXT)
+            file.seek(0)
+            file.write(text)
+        run("dpkg-deb", "-Znone", "--build", tree, folder)
+        run("rm", "-r", tree)
 
 
 def build():

@@ -13,33 +13,10 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
 from cluster import BUILD, Skip, check, run_tests  # noqa: E402
 from from_release import RELEASES, upgrade_release  # noqa: E402
-from hosts import Rack, run  # noqa: E402
+from hosts import Rack  # noqa: E402
 from members import Load, audit  # noqa: E402
-from playbooks import PACKAGES, Playbooks, boot, build, process_of  # noqa: E402
-
-NEXT = "+next"
-ASK_KV = """python3 -c '
-import socket, sys
-with socket.create_connection(("127.0.0.1", 6379)) as link, link.makefile("rw", newline="") as file:
-    file.write("AUTH app secret\\r\\n" + sys.argv[1] + "\\r\\n")
-    file.flush()
-    print(file.readline().strip(), file.readline().strip())
-' """
-
-
-def next_version(packages, folder):
-    """The same programs under a higher version."""
-    os.mkdir(folder)
-    for package in packages:
-        tree = os.path.join(folder, "tree")
-        run("dpkg-deb", "--raw-extract", package, tree)
-        version = run("dpkg-deb", "--field", package, "Version").stdout.strip()
-        with open(os.path.join(tree, "DEBIAN", "control"), "r+", encoding="utf-8") as file:
-            text = file.read().replace(version, version + NEXT)
-            file.seek(0)
-            file.write(text)
-        run("dpkg-deb", "-Znone", "--build", tree, folder)
-        run("rm", "-r", tree)
+from playbooks import ASK_KV, NEXT, PACKAGES, Playbooks, boot, build, next_version, process_of  # noqa: E402
+from standby_site import standby_site  # noqa: E402
 
 
 def check_encrypted(host):
@@ -250,6 +227,7 @@ def convert(cluster):
 
 TESTS = [("the playbooks install, form, replace, upgrade and add under load", deploy, {"count": 1}),
          ("a udp cluster is converted to other interfaces and two workers under load", convert, {"count": 1}),
+         ("a standby is set up, drilled, switched to, failed back and promoted", standby_site, {"count": 1}),
          *((f"a cluster of release {release} is upgraded by the playbook under load",
             functools.partial(upgrade_release, release), {"count": 1}) for release in RELEASES)]
 

@@ -43,6 +43,18 @@ leat_gateway_tls_cert: ""
 leat_gateway_tls_key: ""
 leat_gateway_users: []  # of {name, password, uid}; missing users are added, others are not changed
 
+# For a standby site, whose hosts are the group leat_standby. Followers connect to a host's leat_standby_address.
+# Its default is leat_ip with udp, and otherwise the address that Ansible uses.
+leat_standby_port: 7500  # TCP
+leat_standby_metrics: ""  # ADDRESS:PORT of the host's server or follower
+leat_server_options: ""  # further options of leat standby serve, such as --pause 20ms
+leat_follower_options: ""  # and of leat standby follow, such as --interval 200ms; not --dir
+leat_switch_timeout: 1m  # how long switch.yml waits for the standby to have everything
+# Give these with -e, and keep them out of the inventory.
+leat_end_drill: false  # drill.yml ends the drill
+leat_main_is_off: false  # for promote.yml: every node of the main site is off, and stays off
+leat_wipe: ""  # for failback.yml: the hosts whose old nodes it may delete, such as db1,db2,db3
+
 leat_huge_pages: "{{ 512 if leat_net.kind == 'pci' else 0 }}"  # of 2 MiB
 leat_disable_numa_balancing: false
 # The next four need leat_cores. leat doctor says which of them a host needs.

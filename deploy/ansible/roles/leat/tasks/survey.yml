@@ -14,6 +14,9 @@
     fail_msg: "list the group leat_clients under the children of the group leat"
     quiet: true
 
+- name: Check that the host belongs to the current site
+  ansible.builtin.import_tasks: current_site.yml
+
 - name: Read which node the data directory belongs to
   ansible.builtin.shell: |
     [ ! -e {{ (leat_data_dir + '/identity') | quote }} ] || sed -n 's/^node: *//p' /etc/leat/leat.yaml
@@ -22,7 +25,7 @@
   changed_when: false
   check_mode: false
 
-# No play ever deletes data.
+# Only failback.yml deletes a node's data.
 - name: Refuse the data directory of another node
   ansible.builtin.assert:
     that: >-
