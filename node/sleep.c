@@ -87,8 +87,10 @@ static bool sleep_has_requests(const struct node_worker *worker)
         if (worker->env.waits[kind].first)
             return true;
     }
-    return worker->logs.repair.count > 0 || worker->logs.fetch.count > 0 || worker->deletion ||
-           worker->cache_deletion || worker->cuts.is_busy || worker->env.draining;
+    const struct node_repair *repair = &worker->logs.repair;
+    bool repairs = repair->count > 0 && repair->pause_until_ns != UINT64_MAX;
+    return repairs || worker->logs.fetch.count > 0 || worker->deletion || worker->cache_deletion ||
+           worker->cuts.is_busy || worker->env.draining;
 }
 
 /* A source that cannot wake the worker is polled, less often the longer nothing has happened. */

@@ -92,13 +92,17 @@ static void a_replica_on_an_unknown_node_is_waited_for(void **state)
     assert_int_equal(worker->logs.repair.count, 1);
 }
 
-static void the_only_replica_gives_up(void **state)
+static void the_only_replica_waits_for_another(void **state)
 {
     (void)state;
     find_damage(0);
     assert_non_null(strstr(said, "no peer has a copy"));
     assert_int_equal(begun, 0);
-    assert_int_equal(worker->logs.repair.count, 0);
+    assert_int_equal(worker->logs.repair.pause_until_ns, UINT64_MAX); /* the worker may sleep */
+
+    the_log->group.config.replicas[the_log->group.config.count++].node_id = 7;
+    repair_tick(&worker->logs);
+    assert_int_equal(begun, 1);
 }
 
 /* PR7 */
@@ -118,7 +122,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_replica_on_an_unknown_node_is_waited_for, teardown),
-        cmocka_unit_test_teardown(the_only_replica_gives_up, teardown),
+        cmocka_unit_test_teardown(the_only_replica_waits_for_another, teardown),
         cmocka_unit_test_teardown(a_bad_copy_is_followed_by_the_next_peers, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

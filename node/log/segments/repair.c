@@ -8,6 +8,9 @@
  *   queue: (log, segment) -> asking peer p for [position, + window) -> whole -> REPAIRED
  *                                 ^ no progress, or not this log: p + 1
  *
+ * Storage reports a segment once. So one whose log has no other replica stays in the queue, until
+ * the log gets one. A queue with only such segments is paused without an end, and wakes nobody.
+ *
  * The other half admits such requests, for durable bytes only. fetch_serve.c sends them as bulk
  * data, and who asked verifies them. Worker's thread. Tests: tests/system/storage/test_repair.py.
  */
@@ -88,14 +91,38 @@ static void repair_drop_first(struct node_repair *repair)
     repair->asking = false;
 }
 
-/* To the back of the queue: another segment may be what it waits for. */
-static void repair_postpone(struct log_table *logs)
+static void repair_move_back(struct node_repair *repair)
 {
-    struct node_repair *repair = &logs->repair;
     struct node_repair_item item = repair->queue[0];
     repair_drop_first(repair);
     repair->queue[repair->count++] = item;
-    repair->pause_until_ns = logs->env->now_ns + REPAIR_PAUSE_NS;
+}
+
+/* Another segment may be what it waits for. */
+static void repair_postpone(struct log_table *logs)
+{
+    repair_move_back(&logs->repair);
+    logs->repair.pause_until_ns = logs->env->now_ns + REPAIR_PAUSE_NS;
+}
+
+/* Can a segment be asked for, or leave the queue? */
+static bool repair_has_work(const struct log_table *logs)
+{
+    for (uint32_t i = 0; i < logs->repair.count; i++) {
+        const struct node_log *log = repair_log(logs, logs->repair.queue[i].log_id);
+        if (!log || repair_has_source(log))
+            return true;
+    }
+    return false;
+}
+
+static void repair_await_source(struct log_table *logs, const struct node_log *log)
+{
+    if (logs->repair.asking)
+        leat_storage_repair_abandon(logs->env->storage, log->index);
+    repair_move_back(&logs->repair);
+    if (!repair_has_work(logs))
+        logs->repair.pause_until_ns = UINT64_MAX;
 }
 
 static void repair_next_peer(struct log_table *logs, struct node_log *log)
@@ -133,11 +160,17 @@ static void repair_ask(struct log_table *logs, struct node_log *log)
 void repair_tick(struct log_table *logs)
 {
     struct node_repair *repair = &logs->repair;
+    if (repair->pause_until_ns == UINT64_MAX && repair_has_work(logs))
+        repair->pause_until_ns = 0;
     if (repair->count == 0 || logs->env->now_ns < repair->pause_until_ns)
         return;
     struct node_log *log = repair_log(logs, repair->queue[0].log_id);
-    if (!log || !repair_has_source(log)) {
-        repair_drop_first(repair); /* deleted; or nobody has a copy: it is said, and stays */
+    if (!log) {
+        repair_drop_first(repair); /* deleted */
+        return;
+    }
+    if (!repair_has_source(log)) {
+        repair_await_source(logs, log);
         return;
     }
     if (!repair->asking) {

@@ -402,6 +402,33 @@ def a_peer_repairs_a_damaged_sealed_segment(cluster: Cluster) -> None:
         until(lambda: run(node, "tail", "--from", 0, code=None).stdout == data, "the repair")
 
 
+def a_host_with_an_older_cut_repairs_the_only_voter(cluster: Cluster) -> None:
+    main = found(cluster)
+    data = write_mib(cluster.nodes[0], "default", 3)
+    with following(main, 11, 12, 13) as site:
+        site.catch_up()
+        node, *others = site.cluster.nodes
+        end(*(site.followers[other] for other in others))
+        data += write(cluster.nodes[0], "default", 5)
+        site.catch_up(node)
+        main.lose()
+        with open(sorted(directory_of(node).glob("log-1/*.segment"))[1], "r+b") as file:
+            file.seek(5000)
+            file.write(b"damage")
+        for each in site.cluster.nodes:
+            standby(each, *PROMOTE)
+        paths = reports(site.cluster.nodes)
+        for each in site.cluster.nodes:
+            recover(each, "--lost", "1,2,3", *paths, "--yes")
+        node.start()
+        until(lambda: node.says("log 1: configuration 2: voters 11,"), "the log's forced configuration")
+        node.restart()
+        until(lambda: node.says("no peer has a copy"), "the only voter to find the damage")
+        for other in others:
+            other.start()
+        until(lambda: run(node, "tail", "--from", 0, code=None).stdout == data, "the repair")
+
+
 def a_promotion_on_a_full_disk_can_be_repeated(cluster: Cluster) -> None:
     """The data directory is a file system of its own, so the sealed segments are copied."""
     skip_unless_root("for a loop device")
@@ -440,6 +467,7 @@ TESTS = [
     ("a thousand logs are promoted", a_thousand_logs_are_promoted, settings(1, workers=2)),
     ("a failed promotion can be repeated", a_failed_promotion_can_be_repeated, settings(1)),
     ("a peer repairs a damaged sealed segment", a_peer_repairs_a_damaged_sealed_segment, settings(3)),
+    ("a host with an older cut repairs the only voter", a_host_with_an_older_cut_repairs_the_only_voter, settings(3)),
     ("a promotion on a full disk can be repeated", a_promotion_on_a_full_disk_can_be_repeated, settings(1)),
 ]
 
