@@ -200,6 +200,7 @@ static void pass_role_changed(struct node_log *log, const struct leat_core_effec
     if (leader != 0 && core->role != LEAT_LEADER) {
         log->leading.predecessor_id = leader;
         log->leading.unfit_ns = 0; /* a leader that keeps being elected again keeps counting */
+        log->leading.unfit_term = 0;
     }
     logger_line(log->env->out, LEAT_LOG_INFO,
                 "log %u: %s in term %u, leader %u, end %lu, durable %lu, commit %lu%s%s", log->id,

@@ -111,6 +111,8 @@ void leat_train_end(struct leat_link_health *health, uint64_t now_ns, uint64_t s
 unsigned leat_health_troubles(const struct leat_link_health *health, bool may_be_slower)
 {
     unsigned troubles = health->slow.is_bad ? LEAT_TROUBLE_AVOID : 0;
+    if (leat_health_is_in_doubt(health))
+        troubles |= LEAT_TROUBLE_SUSPECT;
     if (health->slow.is_bad && (!may_be_slower || health->was_faster))
         troubles |= LEAT_TROUBLE_SLOW;
     return troubles | (health->small_mtu.is_bad ? LEAT_TROUBLE_SMALL_MTU | LEAT_TROUBLE_AVOID : 0u);

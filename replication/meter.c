@@ -175,8 +175,9 @@ unsigned leat_meter_troubles(const struct leat_link_meter *meter, uint64_t now_n
         troubles |= LEAT_TROUBLE_LOSSY | LEAT_TROUBLE_AVOID;
     else if (leat_memory_holds(&meter->loss, now_ns))
         troubles |= LEAT_TROUBLE_LIMITED | LEAT_TROUBLE_AVOID;
-    if (meter->flaps && leat_memory_holds(&meter->outage, now_ns))
-        troubles |= LEAT_TROUBLE_FLAPPING | LEAT_TROUBLE_AVOID;
+    if (leat_memory_holds(&meter->outage, now_ns))
+        troubles |=
+            meter->flaps ? LEAT_TROUBLE_FLAPPING | LEAT_TROUBLE_AVOID : LEAT_TROUBLE_SUSPECT;
     return troubles;
 }
 

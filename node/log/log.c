@@ -475,5 +475,6 @@ void log_transfer(struct node_log *log, int member)
                                     .peer = (uint8_t)member,
                                     .now_ns = log->env->now_ns,
                                     .sequence = 2 * way_ns};
+    log->leading.left_ns = log->env->now_ns;
     leat_core_step(&log->core, &input);
 }

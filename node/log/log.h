@@ -36,6 +36,7 @@
 #include "log_parts.h"
 #include "pages.h"
 #include "replication/core.h"
+#include "replication/estimate.h"
 #include "replication/leases.h"
 #include "replication/sessions.h"
 #include "stand_in.h"
@@ -213,7 +214,8 @@ struct log_leading {
     uint64_t spared_pos;       /* its end when the balancer last left it here for the hosts' sake */
     uint64_t unfit_ns;         /* since when a better voter could take over */
     uint32_t unfit_term;       /* in which it has tried a transfer for that reason */
-    uint64_t left_ns;          /* when it last stepped down for that reason */
+    uint64_t left_ns;          /* when it last began a transfer, or stepped down for that reason */
+    struct leat_memory failure; /* of such a handover (FT7) */
     struct node_tail tail_asked;
 };
 

@@ -211,6 +211,8 @@ __attribute__((noinline)) void monitor_tick(struct peer_table *peers)
     monitor->own.flags = disk->flags | (links_judge(peers) ? LEAT_FITNESS_TESTING : 0u) |
                          (is_fresh ? LEAT_FITNESS_FRESH : 0u);
     monitor->own.flags |= relapse_flag(peers, routes_choose(peers) || disk->flags != 0);
+    monitor->own.flags |= monitor->plans_remedy ? LEAT_FITNESS_TESTING : 0u;
+    monitor->plans_remedy = false;
     bool anyone_tests = references_gather(peers) & LEAT_FITNESS_TESTING;
     reports_send(peers, monitor_choose_trains(peers, median, anyone_tests));
 }

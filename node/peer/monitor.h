@@ -72,6 +72,7 @@ struct node_monitor {
     uint64_t due_ns;
     uint64_t backlog_ns; /* the last pass that received a full burst */
     bool is_sound;       /* no other node could be a better leader for its disk's or links' sake */
+    bool plans_remedy;   /* since the last tick; all nodes then measure their links (FT21) */
     uint32_t in_flight_bytes;
     struct leat_wire_fitness own;
     struct leat_reference train_reference;
@@ -150,7 +151,7 @@ void relay_choose_route(struct peer_table *peers, unsigned index);
 bool relay_is_possible(struct peer_table *peers, unsigned index);
 /* The worker of the peer whose link stands for all that this worker has to it. */
 unsigned monitor_worker(const struct peer_table *peers, const struct node_peer *peer);
-/* For a peer with a relay. False: that has fallen silent, and the link itself is not cut. */
+/* For a peer with a relay. False: that has fallen silent. */
 bool relay_is_better(const struct peer_table *peers, unsigned index);
 /* In place of peers_transmit_direct(), for a finished message to a peer with a relay. */
 int relay_send(struct peer_table *peers, unsigned index, unsigned to_worker,

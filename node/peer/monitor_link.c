@@ -174,6 +174,8 @@ void monitor_judge_link(struct peer_table *peers, unsigned index)
                 (uint32_t)least(monitor->measured.least_us, report->link.least_us);
     }
     monitor->link.is_troubled = monitor->both & LEAT_TROUBLE_AVOID;
+    if (monitor->link.is_troubled)
+        monitor->both &= (uint16_t)~LEAT_TROUBLE_SUSPECT;
     if (monitor->both & LEAT_TROUBLE_CUT)
         monitor->link = LEAT_NO_WAY;
 }

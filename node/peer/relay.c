@@ -31,9 +31,8 @@ unsigned monitor_worker(const struct peer_table *peers, const struct node_peer *
 __attribute__((noinline)) bool relay_is_better(const struct peer_table *peers, unsigned index)
 {
     const struct node_peer *peer = &peers->all[index];
-    return (peer->monitor.both & LEAT_TROUBLE_CUT) ||
-           peers_silent_ns(peers, &peers->all[peer->via - 1]) <=
-               peers->env->config->heartbeat_ns * 3 / 2;
+    return peers_silent_ns(peers, &peers->all[peer->via - 1]) <=
+           peers->env->config->heartbeat_ns * 3 / 2;
 }
 
 static int relay_pass_on(struct peer_table *peers, unsigned index, struct leat_wire_relay body,

@@ -45,6 +45,8 @@ static struct route route_through(const struct peer_table *peers, const struct n
     struct leat_estimate way = leat_estimate_add(relay->monitor.link, onward->way);
     if ((relay->monitor.both | onward->both) & LEAT_TROUBLE_SLOW) /* it would delay their traffic */
         way.most_us = (uint32_t)larger(way.most_us, LEAT_ESTIMATE_UNKNOWN);
+    if (via != peer->via && ((relay->monitor.both | onward->both) & LEAT_TROUBLE_SUSPECT))
+        way.is_troubled = true;
     return (struct route){via, onward->hops + 1u,
                           leat_estimate_worse(way, detour_under_load(peers, &peer->monitor))};
 }
@@ -90,7 +92,7 @@ void relay_choose_route(struct peer_table *peers, unsigned index)
     /* A detour that gains nothing ends at once, as after an outage. It can only fail. */
     bool is_needless =
         wanted.via == 0 &&
-        (wanted.way.is_troubled
+        (wanted.way.is_troubled && !route.way.is_troubled
              ? leat_estimate_is_better(times_of(wanted.way), times_of(route.way), noise_us)
              : leat_estimate_is_as_good(wanted.way, route.way, noise_us));
     bool is_urgent = leat_estimate_is_never(route.way) || is_needless;
@@ -100,6 +102,7 @@ void relay_choose_route(struct peer_table *peers, unsigned index)
         peer->monitor.rerouted_ns = 0;
         peer->short_until_ns = 0; /* that was another path */
     }
+    peers->monitor.plans_remedy |= peer->monitor.rerouted_ns != 0;
     LEAT_ASSERT(route.via != index + 1 && route.hops <= LEAT_RELAY_HOPS_MAX);
     peer->via = (uint8_t)route.via;
     peer->monitor.way = route.way;

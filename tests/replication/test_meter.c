@@ -105,7 +105,7 @@ static void the_second_outage_is_flapping(void **state)
 {
     (void)state;
     leat_meter_take_outage(&meter, S / 2, &limits);
-    assert_int_equal(troubles_after(12, (struct sample){0}), 0);
+    assert_int_equal(troubles_after(12, (struct sample){0}), LEAT_TROUBLE_SUSPECT);
     limits.now_ns += 20 * S; /* only its start must be near the first */
     leat_meter_take_outage(&meter, 20 * S, &limits);
     assert_int_equal(troubles_after(39, (struct sample){0}),

@@ -103,8 +103,11 @@ static uint64_t balance_best(const struct node_log *log, uint64_t members)
 static bool balance_gains(const struct node_log *log, unsigned member, struct fitness own)
 {
     struct fitness theirs = fitness_of(log, member);
+    if (fitness_is_suspect(log, member))
+        return false;
     if (fitness_is_better(log, theirs, own) &&
-        leat_estimate_is_better(theirs.commit, own.commit, monitor_noise_us(log->peers)))
+        leat_estimate_is_better(theirs.commit, own.commit, monitor_noise_us(log->peers)) &&
+        (own.commit.is_troubled || fitness_troubled_ways(log, member, log->core.voters.mask) == 0))
         return true;
     uint64_t bit = leat_member_bit(member);
     uint64_t soundest = balance_soundest(log, bit | leat_member_bit(log->env->self));
@@ -159,13 +162,19 @@ static void balance_give_up(struct node_log *log, uint64_t better)
 /* True: a better node is about to get the log. With balance_after 0, an operator places leaders. */
 static bool balance_unfit(struct node_log *log)
 {
-    uint64_t better = 0;
+    struct log_leading *leading = &log->leading;
+    uint64_t better = 0, now_ns = log->env->now_ns;
     if (!log->peers->monitor.is_sound && log->env->config->placement.balance_after_ns != 0)
         better = balance_better(log, fitness_of(log, log->env->self));
-    if (better == 0)
-        log->leading.unfit_term = 0;
-    if (leat_has_lasted(&log->leading.unfit_ns, better != 0, log->env->now_ns, LEAT_WHILE_NS))
+    /* FT7: this node has won the election that its handover caused. */
+    if (leading->unfit_term != 0 && leading->unfit_term != log->core.term)
+        leat_memory_note(&leading->failure, now_ns, LEAT_WHILE_NS);
+    if (better == 0 || leading->unfit_term != log->core.term)
+        leading->unfit_term = 0;
+    if (leat_has_lasted(&leading->unfit_ns, better != 0, now_ns, LEAT_WHILE_NS) &&
+        !leat_memory_holds(&leading->failure, now_ns))
         balance_give_up(log, better);
+    log->peers->monitor.plans_remedy |= leading->unfit_ns != 0;
     return better != 0;
 }
 

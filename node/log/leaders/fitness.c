@@ -142,6 +142,17 @@ uint64_t fitness_troubled_ways(const struct node_log *log, unsigned member, uint
     return troubled;
 }
 
+bool fitness_is_suspect(const struct node_log *log, unsigned member)
+{
+    const struct monitor_report *report =
+        monitor_report_of(log->peers, &log->peers->all[log->peers->of_member[member]]);
+    for (uint64_t left = log->core.voters.mask | log->leading.hosts; report && left != 0;) {
+        if (report->routes[leat_member_take(&left)].both & LEAT_TROUBLE_SUSPECT)
+            return true;
+    }
+    return false;
+}
+
 /* A relay comes first: it costs less, and shows whether the host's other links have the fault. */
 bool fitness_relieves_host(const struct node_log *log, unsigned member)
 {
@@ -236,7 +247,8 @@ __attribute__((noinline)) void fitness_defer_campaign(struct node_log *log)
     bool defers = false;
     while (others != 0 && !defers) {
         unsigned member = leat_member_take(&others);
-        uint64_t way_ns = monitor_wait_ns(monitor_way(log->peers, log->env->self, member));
+        uint64_t way_ns = monitor_wait_ns(leat_estimate_add(
+            monitor_way(log->peers, log->env->self, member), write_of(log, member)));
         defers = now_ns - led_ns <
                      DEFERRED_TIMEOUTS * (config->election_max_ns + way_ns) + config->patience_ns &&
                  fitness_is_better(log, fitness_as_successor(log, member), own);

@@ -30,6 +30,7 @@ enum leat_link_trouble {
     LEAT_TROUBLE_FLAPPING = 512,
     LEAT_TROUBLE_LIMITED = 1024, /* it loses more than the link layer tolerates */
     LEAT_TROUBLE_WARNED = 1792,  /* the causes of which health warns */
+    LEAT_TROUBLE_SUSPECT = 2048, /* it had one outage, or its trains have begun to be bad */
 };
 
 /* All zeros: good. */

@@ -59,6 +59,7 @@ void *sick_client_main(void *context)
                     : result.error != LEAT_EUNKNOWN)
                 world_fail("C1", "append %" PRIu64 " ends with error %d at offset %" PRIu64,
                            sick_load.ended, result.error, result.offset);
+            sick_load.ended_ns = world.now_ns;
             if (sick_load.time_count < sizeof(sick_load.times_us) / sizeof(sick_load.times_us[0]))
                 sick_load.times_us[sick_load.time_count++] =
                     (uint32_t)((world.now_ns - started_ns[sick_load.ended % IN_FLIGHT_MAX]) /

@@ -3,11 +3,12 @@
  * The profile "cures" (drawn_sickness.h). One client keeps appends in flight to one log. Faults
  * begin once the leaders have settled, and five seconds later the run counts the rate and the
  * median latency. `cures` says what the nodes may do, so that test_cures.py can compare the runs of
- * one seed, which are equal until the faults begin.
+ * one seed, which are equal until the first handover or relay.
  */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/compare.h"
 #include "check_private.h"
@@ -25,37 +26,70 @@
 
 enum { CURES_ON, CURES_OFF, CURES_DEAD_REMOTE, CURES_DEAD_LOCAL };
 
-static bool are_off;
+static struct {
+    bool are_off;
+    bool was_due;                     /* a handover or a relay, since the faults began */
+    uint32_t terms[SICK_LOG + 1];     /* of each log's last handover */
+    uint32_t handovers[SICK_LOG + 1]; /* those that have failed too */
+} cures;
 
 /* ---- the switch ---- */
 
+/* It times the wait before a change of route, or before a handover. */
+static bool is_wait_for_cure(const uint64_t *since_ns)
+{
+    for (unsigned node = 0; node < DRAWN_NODES; node++) {
+        const struct node_worker *worker = check_workers[node][0];
+        for (unsigned i = 0; worker && i < worker->peers.count; i++) {
+            if (since_ns == &worker->peers.all[i].monitor.rerouted_ns)
+                return true;
+        }
+        for (uint32_t id = 0; id <= SICK_LOG; id++) {
+            const struct node_log *log = check_log_of(node, id);
+            if (log && since_ns == &log->leading.unfit_ns)
+                return true;
+        }
+    }
+    return false;
+}
+
 /* NOLINTBEGIN(bugprone-reserved-identifier) */
-bool __real_leat_estimate_is_better(struct leat_estimate other, struct leat_estimate present,
-                                    uint32_t noise_us);
-bool __wrap_leat_estimate_is_better(struct leat_estimate other, struct leat_estimate present,
-                                    uint32_t noise_us);
+bool __real_leat_has_lasted(uint64_t *since_ns, bool holds, uint64_t now_ns, uint64_t wanted_ns);
+bool __wrap_leat_has_lasted(uint64_t *since_ns, bool holds, uint64_t now_ns, uint64_t wanted_ns);
 void __real_log_transfer(struct node_log *log, int member);
 void __wrap_log_transfer(struct node_log *log, int member);
-bool __real_fitness_sends_slowly(const struct node_log *log);
-bool __wrap_fitness_sends_slowly(const struct node_log *log);
 
-bool __wrap_leat_estimate_is_better(struct leat_estimate other, struct leat_estimate present,
-                                    uint32_t noise_us)
+/* With cures off, the nodes plan none after the first that was due. Plans cost packet trains. */
+bool __wrap_leat_has_lasted(uint64_t *since_ns, bool holds, uint64_t now_ns, uint64_t wanted_ns)
 {
-    return !are_off && __real_leat_estimate_is_better(other, present, noise_us);
+    if (!holds || draw.counts_sickness != 2 || !is_wait_for_cure(since_ns))
+        return __real_leat_has_lasted(since_ns, holds, now_ns, wanted_ns);
+    bool is_due =
+        __real_leat_has_lasted(since_ns, !(cures.are_off && cures.was_due), now_ns, wanted_ns);
+    cures.was_due |= is_due;
+    return is_due && !cures.are_off;
 }
 
 void __wrap_log_transfer(struct node_log *log, int member)
 {
-    if (!are_off || sick_load.is_placing)
-        __real_log_transfer(log, member);
-}
-
-bool __wrap_fitness_sends_slowly(const struct node_log *log)
-{
-    return !are_off && __real_fitness_sends_slowly(log);
+    cures.was_due = true;
+    if (cures.are_off && !sick_load.is_placing)
+        return;
+    if (log->id <= SICK_LOG && cures.terms[log->id] != log->core.term) {
+        cures.terms[log->id] = log->core.term;
+        cures.handovers[log->id]++;
+    }
+    __real_log_transfer(log, member);
 }
 /* NOLINTEND(bugprone-reserved-identifier) */
+
+static uint64_t most_handovers(void)
+{
+    uint64_t most = 0;
+    for (uint32_t id = 0; id <= SICK_LOG; id++)
+        most = larger(most, cures.handovers[id]);
+    return most;
+}
 
 /* ---- the run ---- */
 
@@ -116,13 +150,17 @@ static int time_order(const void *one, const void *other)
     return (first > second) - (first < second);
 }
 
-/* Whole periods of a flapping link, and enough appends for a steady figure on three sites. */
+/* Whole periods of a flapping link, and enough appends for a steady figure on three sites. Beside
+ * a second fault, each outage can cause an election, and one period would count its winner's luck.
+ */
 static uint64_t counted_ns(const struct drawn_sickness *sickness)
 {
     uint64_t span_ns = sickness->far_us[0] != 0 ? 4 * SIM_S : SIM_S / 2, period_ns = 1;
     for (unsigned i = 0; i < sickness->count; i++) {
         if (sickness->faults[i].kind == DRAWN_FLAPPING)
-            period_ns = sickness->faults[i].period_us * SIM_US;
+            period_ns = larger(period_ns, sickness->faults[i].period_us * SIM_US);
+        if (sickness->faults[i].kind == DRAWN_FLAPPING && sickness->count == 2)
+            span_ns = larger(span_ns, 4 * SIM_S);
         if (sickness->faults[i].kind == DRAWN_SLOW_DISK && sickness->count == 2)
             span_ns = 4 * SIM_S + 8 * sickness->faults[i].amount * SIM_US;
     }
@@ -135,6 +173,22 @@ static uint64_t relayed_count(void)
     for (unsigned node = 0; node < DRAWN_NODES; node++)
         count += check_workers[node][0] ? check_workers[node][0]->peers.monitor.relayed : 0;
     return count;
+}
+
+/* The client sends nothing while its appends wait, so a stall counts as one batch, however long it
+ * is. This median gives each append the weight of its time, as a steady load would. */
+static uint32_t weighted_median_us(void)
+{
+    uint64_t waiting_us = (world.now_ns - sick_load.ended_ns) / SIM_US;
+    uint64_t total_us = waiting_us * draw.in_flight, below_us = 0;
+    for (size_t i = 0; i < sick_load.time_count; i++)
+        total_us += sick_load.times_us[i];
+    for (size_t i = 0; i < sick_load.time_count; i++) {
+        below_us += sick_load.times_us[i];
+        if (2 * below_us >= total_us)
+            return sick_load.times_us[i];
+    }
+    return (uint32_t)waiting_us;
 }
 
 static void count_and_print(const struct drawn_sickness *sickness, unsigned first, unsigned host)
@@ -155,6 +209,8 @@ static void count_and_print(const struct drawn_sickness *sickness, unsigned firs
            sick_load.time_count > 0 ? sick_load.times_us[sick_load.time_count / 2] : UINT32_MAX,
            sick_most_changes(), first, sick_leader(SICK_LOG), host, draw.rack_timers,
            draw.in_flight);
+    printf("\"weighted_us\": %u, \"handovers\": %" PRIu64 ", \"was_due\": %s, ",
+           weighted_median_us(), most_handovers(), cures.was_due ? "true" : "false");
     printf("\"relayed\": %" PRIu64 ", ", relayed_count());
     drawn_print(sickness);
     printf("}\n");
@@ -184,7 +240,8 @@ void cures_run(void)
     drawn_faults(&sickness, (unsigned)first);
     set_balance_after(&sickness);
     (void)sick_most_changes();
-    are_off = draw.cures != CURES_ON;
+    memset(&cures, 0, sizeof(cures));
+    cures.are_off = draw.cures != CURES_ON;
     if (draw.cures >= CURES_DEAD_REMOTE) {
         kill_and_place(sickness.faults[0].node, host);
     } else {

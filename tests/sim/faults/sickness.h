@@ -57,6 +57,7 @@ struct sick_load {
     bool is_created, is_placing;
     uint64_t in_flight, gap_ns, ended;
     uint32_t time_count;
+    uint64_t ended_ns;           /* when an append last ended */
     uint32_t times_us[1u << 18]; /* of the appends that have ended */
 };
 extern struct sick_load sick_load;

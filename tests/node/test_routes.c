@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * When a worker leaves a lossy link for a relay, and when it returns.
+ */
+#include "../unit_test.h"
+#include "peers.h"
+
+enum { TARGET, RELAY };
+
+static const struct leat_config config = {.node_id = 1, .worker_count = 1};
+static struct node_env env = {.config = &config};
+static struct peer_table peers = {.env = &env, .count = 2};
+static struct monitor_peer *const relay = &peers.all[RELAY].monitor;
+
+static int setup(void **state)
+{
+    (void)state;
+    memset(peers.all, 0, 2 * sizeof(peers.all[0]));
+    peers.all[RELAY].member = 1;
+    peers.all[TARGET].monitor.link = (struct leat_estimate){100, 200, true};
+    relay->link = (struct leat_estimate){100, 100, false};
+    relay->report.routes[TARGET] =
+        (struct monitor_route){.way = relay->link, .hops = 1, .is_offered = true};
+    return 0;
+}
+
+static bool relays_after(unsigned ticks)
+{
+    for (; ticks > 0; ticks--) {
+        env.now_ns += LEAT_WHILE_NS / 4;
+        relay->report.heard_ns = env.now_ns;
+        relay_choose_route(&peers, TARGET);
+    }
+    return peers.all[TARGET].via == RELAY + 1;
+}
+
+static void a_sound_relay_is_taken_after_a_second(void **state)
+{
+    (void)state;
+    assert_false(relays_after(4));
+    assert_true(relays_after(1));
+}
+
+static void a_suspect_link_begins_no_detour_and_ends_none(void **state)
+{
+    (void)state;
+    relay->both = LEAT_TROUBLE_SUSPECT;
+    assert_false(relays_after(8));
+    relay->both = 0;
+    relay->report.routes[TARGET].both = LEAT_TROUBLE_SUSPECT;
+    assert_false(relays_after(8));
+    relay->report.routes[TARGET].both = 0;
+    assert_true(relays_after(5));
+    relay->both = LEAT_TROUBLE_SUSPECT;
+    assert_true(relays_after(8));
+}
+
+static void a_troubled_relay_serves_only_while_the_link_is_cut(void **state)
+{
+    (void)state;
+    const struct leat_estimate link = peers.all[TARGET].monitor.link;
+    relay->link.is_troubled = true;
+    peers.all[TARGET].monitor.link = LEAT_NO_WAY;
+    assert_true(relays_after(1));
+    peers.all[TARGET].monitor.link = link;
+    assert_false(relays_after(1));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_sound_relay_is_taken_after_a_second, setup),
+        cmocka_unit_test_setup(a_suspect_link_begins_no_detour_and_ends_none, setup),
+        cmocka_unit_test_setup(a_troubled_relay_serves_only_while_the_link_is_cut, setup),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
