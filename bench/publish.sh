@@ -92,6 +92,7 @@ measure rack bench/rack.py --rounds 9
 measure cipher "$build/bench/cipher"
 measure backup bench/backup.py --build "$build" --mib 1024 --runs 3
 measure cut bench/cut.py --build "$build"
+measure standby bench/compare/standby.py --build "$build"
 measure brokers bench/compare.sh --set brokers "${rounds[@]}"
 echo "[$SECONDS s] finished"
 if [ ${#failed[@]} -gt 0 ]; then
