@@ -20,7 +20,7 @@ ON, OFF, DEAD_REMOTE, DEAD_LOCAL = range(4)
 SHORT = [76, 136]  # a late port, which costs a handover in one and an election in the other
 # Rate limits on a leader's port, flapping links between sites, and slow disks that have no rating yet.
 KNOWN = [10200035, 10200097, 10200081, 10200120, 10300104, 10300135, 10300137, 10300139, 10300155, 10300283,
-         10200274, 10300401, 10300610, 10400000, 10400095, 10400149, 10600409, 10700050]
+         10200274, 10300401, 10300610, 10400000, 10400095, 10400149, 10600409, 10700050, 11000070, 11000645]
 
 
 def run(seed, cures):

@@ -256,7 +256,7 @@ static bool balance_sees_fault(const struct node_log *log)
 {
     const struct node_peer *peer = peers_other(log->peers, log->leading.predecessor_id);
     return peer && !(peer->monitor.both & LEAT_TROUBLE_CUT) &&
-           (peer->monitor.both & (LEAT_TROUBLE_AVOID | LEAT_TROUBLE_LATE));
+           (peer->monitor.both & (LEAT_TROUBLE_AVOID | LEAT_TROUBLE_LATE | LEAT_TROUBLE_SLOWED));
 }
 
 /* FT14: the hosts that append would be worse off. Then the wait begins again, until nobody has

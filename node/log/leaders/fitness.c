@@ -173,9 +173,14 @@ bool fitness_relieves_host(const struct node_log *log, unsigned member)
 bool fitness_sends_slowly(const struct node_log *log)
 {
     for (uint64_t left = fitness_candidates(log); left != 0;) {
-        const struct monitor_report *report = monitor_report_of(
-            log->peers, &log->peers->all[log->peers->of_member[leat_member_take(&left)]]);
+        const struct node_peer *peer =
+            &log->peers->all[log->peers->of_member[leat_member_take(&left)]];
+        const struct monitor_report *report = monitor_report_of(log->peers, peer);
         if (!report || !(report->routes[log->env->self].inbound & LEAT_TROUBLE_SLOW))
+            return false;
+        /* A leader sends each byte twice, and a follower receives it once. */
+        if (report->link.least_us != 0 &&
+            peer->monitor.measured.least_us / 2 > report->link.least_us)
             return false;
     }
     return true;

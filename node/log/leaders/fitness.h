@@ -39,7 +39,7 @@ struct leat_estimate fitness_for_hosts(const struct node_log *log, unsigned memb
 uint64_t fitness_troubled_ways(const struct node_log *log, unsigned member, uint64_t among);
 /* FT21. A link of that other voter, to a voter or a host that appends, may soon be troubled. */
 bool fitness_is_suspect(const struct node_log *log, unsigned member);
-/* The other voters all find the link from this node slow. */
+/* The other voters all find the link from this node slow, and the way back is not far slower. */
 bool fitness_sends_slowly(const struct node_log *log);
 /* FT19. Under that voter, a host that appends would have a way without trouble in place of a
  * troubled one, and no host the reverse. */

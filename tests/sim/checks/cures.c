@@ -153,7 +153,7 @@ static int time_order(const void *one, const void *other)
 /* Whole periods of a flapping link, and enough appends for a steady figure on three sites. Beside
  * a second fault, each outage can cause an election, and one period would count its winner's luck.
  */
-static uint64_t counted_ns(const struct drawn_sickness *sickness)
+static uint64_t counted_ns(const struct drawn_sickness *sickness, unsigned host)
 {
     uint64_t span_ns = sickness->far_us[0] != 0 ? 4 * SIM_S : SIM_S / 2, period_ns = 1;
     for (unsigned i = 0; i < sickness->count; i++) {
@@ -161,7 +161,8 @@ static uint64_t counted_ns(const struct drawn_sickness *sickness)
             period_ns = larger(period_ns, sickness->faults[i].period_us * SIM_US);
         if (sickness->faults[i].kind == DRAWN_FLAPPING && sickness->count == 2)
             span_ns = larger(span_ns, 4 * SIM_S);
-        if (sickness->faults[i].kind == DRAWN_SLOW_DISK && sickness->count == 2)
+        if (sickness->faults[i].kind == DRAWN_SLOW_DISK &&
+            (sickness->count == 2 || sickness->faults[i].node == host)) /* its appends stall */
             span_ns = 4 * SIM_S + 8 * sickness->faults[i].amount * SIM_US;
     }
     return (span_ns + period_ns - 1) / period_ns * period_ns;
@@ -193,7 +194,7 @@ static uint32_t weighted_median_us(void)
 
 static void count_and_print(const struct drawn_sickness *sickness, unsigned first, unsigned host)
 {
-    uint64_t step_ns = counted_ns(sickness), span_ns = 0, appends = 0;
+    uint64_t step_ns = counted_ns(sickness, host), span_ns = 0, appends = 0;
     (void)sick_run_for(100 * SIM_MS, draw.in_flight, 100 * SIM_US);
     sick_load.time_count = 0;
     do {
