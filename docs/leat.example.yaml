@@ -31,6 +31,9 @@ nodes:
 # Where clients on this host attach. At most 107 bytes as an absolute path.
 socket: /run/leat/leat.sock
 
+# `leat standby promote --drill` sets this in the configuration that it writes. [false]
+# drill: true
+
 net:
   # Required. udp: kernel sockets, needs no root, works across routers. The others use DPDK.
   # memif: shared memory between nodes of one host, needs no root, one trust domain, not
