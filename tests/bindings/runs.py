@@ -154,6 +154,17 @@ def an_event_that_is_too_large_names_its_limit(cluster: Cluster, language: str) 
     process.finish()
 
 
+def send_durably(service: Service, burst: Burst, commands: Sequence[str]) -> None:
+    with service.log("in") as log:
+        goal = log.end() + len(commands)
+        burst.send(commands)
+
+        def are_durable() -> bool:
+            burst.poll()
+            return bool(log.end() >= goal)
+        until(are_durable, "the commands to be durable")
+
+
 def a_process_calls_the_library_once_for_many_commands(cluster: Cluster, language: str) -> None:
     service = Service(cluster, language=language)
     process, commands, rounds = Counted(service), ["echo ".ljust(64, "x")] * IN_FLIGHT, 4
@@ -161,8 +172,8 @@ def a_process_calls_the_library_once_for_many_commands(cluster: Cluster, languag
         burst(*commands)
         before = process.crossings()
         for _ in range(rounds):
-            with process.paused():  # or it would outrun this caller, and few calls would be in flight
-                burst.send(commands)
+            with process.paused():  # or it would outrun this caller or the log, and get few calls at a time
+                send_durably(service, burst, commands)
             same(set(burst.take(IN_FLIGHT)), {"x" * 59}, "the replies")
         each, before = (process.crossings() - before) / (rounds * IN_FLIGHT), process.crossings()
         same(set(burst(*commands * rounds)), {"x" * 59}, "the replies")
