@@ -33,10 +33,10 @@
 #include "env.h"
 #include "history.h"
 #include "forced.h"
+#include "log_leading.h"
 #include "log_parts.h"
 #include "pages.h"
 #include "replication/core.h"
-#include "replication/estimate.h"
 #include "replication/leases.h"
 #include "replication/sessions.h"
 #include "stand_in.h"
@@ -117,15 +117,6 @@ struct node_doubt {
     uint32_t term;
 };
 
-/* Who asked where the log ends, at its leader (tail.c): by member, the highest question. */
-struct node_tail {
-    uint64_t round; /* under way; 0: none */
-    uint64_t pending_members;
-    uint64_t flying_members;
-    uint64_t pending[LEAT_NODES_MAX];
-    uint64_t flying[LEAT_NODES_MAX];
-};
-
 /* Retention's checkpoints of the committed end: four per retention age (retention.c). */
 #define NODE_MARKS 8u
 #define HOLDS_MAX  LEAT_TABLE_SIZE(8u, 2u) /* holds.h */
@@ -195,28 +186,6 @@ struct log_group {
     _Atomic uint32_t settled_version;
     _Atomic uint64_t unused_ns;
     uint64_t users[NODE_CLIENTS_MAX / 64]; /* attached clients that opened the log, by connection */
-};
-
-/* What only a leader uses. */
-struct log_leading {
-    uint64_t append_limit;    /* as of now: log_share() */
-    uint64_t crowded_ns[2];   /* when an append of another host [0], of this one [1], had to wait */
-    uint64_t commit_moved_ns; /* when commitD last rose, or began to have to */
-    uint64_t timed_pos;       /* the end whose durable commit is being timed; 0: none */
-    uint64_t timed_ns;        /* when it was published */
-    uint64_t expired_ns;      /* when sessions were last looked through */
-    uint64_t hosts;           /* members whose clients have appended in this term */
-    uint64_t transfer_request; /* the last that began a transfer here, */
-    uint32_t transfer_tries;   /* and how often */
-    uint64_t preferred_ns;     /* since when the preferred leader could take over; 0: it cannot */
-    uint32_t predecessor_id;   /* the last other node that has led it; 0: none */
-    uint64_t full_pos;         /* its end when an append last found no room */
-    uint64_t spared_pos;       /* its end when the balancer last left it here for the hosts' sake */
-    uint64_t unfit_ns;         /* since when a better voter could take over */
-    uint32_t unfit_term;       /* in which it has tried a transfer for that reason */
-    uint64_t left_ns;          /* when it last began a transfer, or stepped down for that reason */
-    struct leat_memory failure; /* of such a handover (FT7) */
-    struct node_tail tail_asked;
 };
 
 /* Samples of the log's commitD, by which a replica is found to be behind (reports.c). */

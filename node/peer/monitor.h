@@ -151,8 +151,10 @@ void relay_choose_route(struct peer_table *peers, unsigned index);
 bool relay_is_possible(struct peer_table *peers, unsigned index);
 /* The worker of the peer whose link stands for all that this worker has to it. */
 unsigned monitor_worker(const struct peer_table *peers, const struct node_peer *peer);
-/* For a peer with a relay. False: that has fallen silent. */
-bool relay_is_better(const struct peer_table *peers, unsigned index);
+/* For a peer with a relay. False: that has fallen silent, so the message shall take the link. If
+ * the link is cut, this has sent a copy to the relay. */
+bool relay_is_enough(struct peer_table *peers, unsigned index, unsigned to_worker,
+                     const struct leat_wire_header *header, const void *payload);
 /* In place of peers_transmit_direct(), for a finished message to a peer with a relay. */
 int relay_send(struct peer_table *peers, unsigned index, unsigned to_worker,
                const struct leat_wire_header *header, const void *payload);

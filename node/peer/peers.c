@@ -40,13 +40,9 @@ transmit_by_route(struct peer_table *peers, unsigned peer, unsigned to_worker,
     if (peers->env->is_expelled && header->kind != LEAT_WIRE_CONFLICT)
         return LEAT_OK; /* as if it were lost */
     leat_wire_seal(header, header + 1, payload);
-    if (may_relay && peers->all[peer].via != 0 && !(LEAT_WIRE_DIRECT_KINDS >> header->kind & 1)) {
-        if (relay_is_better(peers, peer))
-            return relay_send(peers, peer, to_worker, header, payload);
-        /* The relay may only be late, and the link may be back. The receiver drops one copy. */
-        if (peers->all[peer].monitor.both & LEAT_TROUBLE_CUT)
-            (void)relay_send(peers, peer, to_worker, header, payload);
-    }
+    if (may_relay && peers->all[peer].via != 0 && !(LEAT_WIRE_DIRECT_KINDS >> header->kind & 1) &&
+        relay_is_enough(peers, peer, to_worker, header, payload))
+        return relay_send(peers, peer, to_worker, header, payload);
     if (peers->sealer)
         return seal_stage(peers, peer, to_worker, header, payload);
     return leat_port_send(peers->env->port, peer, to_worker, header,

@@ -28,11 +28,19 @@ unsigned monitor_worker(const struct peer_table *peers, const struct node_peer *
 
 /* FT4: the routes notice a dead relay only after ticks, which is too late to prevent an election.
  */
-__attribute__((noinline)) bool relay_is_better(const struct peer_table *peers, unsigned index)
+__attribute__((noinline)) bool relay_is_enough(struct peer_table *peers, unsigned index,
+                                               unsigned to_worker,
+                                               const struct leat_wire_header *header,
+                                               const void *payload)
 {
     const struct node_peer *peer = &peers->all[index];
-    return peers_silent_ns(peers, &peers->all[peer->via - 1]) <=
-           peers->env->config->heartbeat_ns * 3 / 2;
+    if (peers_silent_ns(peers, &peers->all[peer->via - 1]) <=
+        peers->env->config->heartbeat_ns * 3 / 2)
+        return true;
+    /* The relay may only be late, and the link may be back. The receiver drops one copy. */
+    if (peer->monitor.both & LEAT_TROUBLE_CUT)
+        (void)relay_send(peers, index, to_worker, header, payload);
+    return false;
 }
 
 static int relay_pass_on(struct peer_table *peers, unsigned index, struct leat_wire_relay body,
