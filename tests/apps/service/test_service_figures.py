@@ -42,8 +42,11 @@ def a_restart_counts_what_has_waited(service, process):
 def a_standby_that_is_behind_has_no_latency(service):
     """No caller has waited for it. Otherwise it would show a slow service after its takeover."""
     caller, standby = service.caller(), service.serve()
-    with standby.paused():
+    with standby.paused(), service.log("out") as output:
         caller("call", "echo")
+        # The caller reads its reply before that is durable (SV8), and the standby compares only durable output.
+        end = output.end(level="replicated")
+        until(lambda: output.end() >= end, "the reply to be durable")
     same(figures_of(service, standby, 1)["latency_max_ns"], None, "the standby's latency")
 
 
