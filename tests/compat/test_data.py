@@ -141,7 +141,7 @@ def client_node_opens(cluster: Cluster) -> None:
     unpack_nodes(cluster, "client_node")
     _, client = start(cluster)
     members.until(lambda: members.run(client, "log", "ls", code=None).returncode == 0, "the client node to serve")
-    check(client.says("to rejoin") and client.answer()["client"], "it has rejoined as a client node")
+    check(client.will_say("to rejoin") and client.answer()["client"], "it has rejoined as a client node")
     check([row["data"] for row in read_log(client, "default")] == ["kept\n"], "the record")
 
 

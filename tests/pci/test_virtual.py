@@ -209,7 +209,7 @@ def failover(cluster: Cluster) -> None:
     grows(one, 1, 6)
     ledger.stop()
     until(lambda: port(one)["device_resets"] == 1, "the card without a link to be reset")
-    check(one.says("holds bytes of an arena"), "the reset has no reason")
+    check(one.will_say("holds bytes of an arena"), "the reset has no reason")
     by_reference(one, 1, 200)
     check(port(one)["device_resets"] == 1, "the card was reset again")
     settle(cluster)
@@ -274,7 +274,7 @@ def plain_driver(cluster: Cluster) -> None:
     start(node, PLAIN)
     until(lambda: port(node)["dma_refusals"] > 0, "a refusal")
     check(refusals(node) == ["the card's driver cannot send a frame from two buffers\n"], f"{refusals(node)}")
-    check(port(node)["dma_maps"] == 0 and node.says("payloads gathered"), f"{port(node)}")
+    check(port(node)["dma_maps"] == 0 and node.will_say("payloads gathered"), f"{port(node)}")
     node.stop()
 
 

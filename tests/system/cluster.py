@@ -253,6 +253,13 @@ class Node:
         with open(self.log, encoding="utf-8", errors="replace") as log:
             return text in log.read()
 
+    def will_say(self, *texts):
+        """Waits for one of them. A thread of its own writes the log, so a line can come after its event is seen."""
+        try:
+            return wait_for(lambda: any(map(self.says, texts)), f"node {self.id} to log {texts}")
+        except Failure:
+            return False
+
 
 class Grant(ctypes.Structure):
     """struct leat_grant"""

@@ -53,7 +53,7 @@ def orders_are_back(cluster, data):
     must("log", "create", "later", "--segment", "1MiB", "--socket", cluster.nodes[0].socket)
     for node in cluster.nodes:
         wait_for_records(node, data, "orders")
-        check(node.says("restored from an older copy"), f"node {node.id} does not log the restore")
+        check(node.will_say("restored from an older copy"), f"node {node.id} does not log the restore")
 
 
 def copy_of_stopped_nodes(cluster):

@@ -125,7 +125,7 @@ def wrong_from_the_start(shift):
         fill(node, "week")
         retention_runs(node)
         stamps_are_right(node, "week")
-        check(node.says("cluster time and is ignored"), "no warning")
+        check(node.will_say("cluster time and is ignored"), "no warning")
         cluster.nodes[2].stop()  # one right clock and one wrong one are left
         node.restart(clean=False)
         lead(node, "week", week)

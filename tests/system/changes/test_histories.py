@@ -110,8 +110,9 @@ def lost_nodes_return(cluster, secure=False):
         node.start()
     for node in two, three:
         is_expelled(node, "was banned by a forced recovery")
-        check(one.says(f"node {node.id} at {address(cluster, node.id)} was banned" if "addresses" in cluster.settings
-                       else "was banned"), f"the survivor does not name node {node.id}")
+        check(one.will_say(f"node {node.id} at {address(cluster, node.id)} was banned"
+                           if "addresses" in cluster.settings else "was banned"),
+              f"the survivor does not name node {node.id}")
     until(lambda: conflicts(one, "stopped") == {2: True, 3: True}, "the survivor to report both")
     check(conflicts(one) == {2: "banned", 3: "banned"} and b"node 2" in run(one, "health", code=1).stdout, "the report")
     check("banned" in ask(two, "health", code=1)["text"], "the banned node's health does not say why")
@@ -159,7 +160,7 @@ def format_without_join(cluster, secure=False):
     status, text = get(address(cluster, 4), "/health")
     check(status == 503 and "has left the cluster" in text, f"/health: {status} {text}")
     until(lambda: conflicts(one) == {4: "not_joined"}, "the cluster to report node 4")
-    check(one.says("node 4 has founded a second cluster"), "the cluster's log does not say so")
+    check(one.will_say("node 4 has founded a second cluster"), "the cluster's log does not say so")
     forget(four)
     shutil.rmtree(four.data)
     join(one, registered, **({"more": encryption.section(cluster, 4)} if secure else {}))

@@ -83,7 +83,7 @@ def one_of_three_survives(cluster):
     check("has stored the plan" in recover(one, "--lost", "3, 2", answer="yes\n"), "the confirmation")
     one.start()
     healthy(one)
-    check(states(one) == {1: "active"} and one.says("forced recovery"), f"{states(one)}")
+    check(states(one) == {1: "active"} and one.will_say("forced recovery"), f"{states(one)}")
     load = Load([one])
     check([add(one).id, add(one).id] == [4, 5], "the lost ids are not given again")
     load.stop()

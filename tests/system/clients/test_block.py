@@ -39,7 +39,8 @@ def peers_ring_after_restarts(cluster):
     cluster.write_config(second, idle="sleep")
     cluster.write_config(third, idle="sleep")
     cluster.start()
-    check(first.says("idle strategy block") and second.says("idle strategy sleep"), "the start report's idle strategy")
+    check(first.will_say("idle strategy block") and second.will_say("idle strategy sleep"),
+          "the start report's idle strategy")
     for end in first.kill, first.stop:
         await_rise(first, ("port", "rx_doorbells"), 5)
         end()

@@ -59,7 +59,7 @@ def idle_log(cluster):
         node.start()
         healthy(node)
         rests(node, log)
-    check(cluster.nodes[0].says(f"log {log}: recovered from memory and disk"), "LG3: the arena was dropped")
+    check(cluster.nodes[0].will_say(f"log {log}: recovered from memory and disk"), "LG3: the arena was dropped")
     run(first, "append", "--log", log, data=lines(3000, "b"))  # LG2: over pages that were freed since a start
     for node in cluster.nodes:
         holds(node, log, data + lines(3000, "b"))

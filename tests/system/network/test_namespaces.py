@@ -76,7 +76,7 @@ def whole_life(cluster):
     leader.start()
     wait_for(lambda: records(leader) >= records(follower) - 500, "the killed leader to catch up", 40)
     for node in cluster.nodes:
-        check(node.says(cluster.driver), f"node {node.id} has another port: {node.last_lines(8)}")
+        check(node.will_say(cluster.driver), f"node {node.id} has another port: {node.last_lines(8)}")
     settle_large(cluster, ledgers)
 
 
@@ -97,7 +97,7 @@ def xdp(cluster, wires, _):
 def jumbo(cluster, wires, _):
     cluster.driver = "net_af_packet"
     whole_life(cluster)
-    check(all(node.says("8972 bytes") for node in cluster.nodes), "the datagrams are not large")
+    check(all(node.will_say("8972 bytes") for node in cluster.nodes), "the datagrams are not large")
 
 
 def jumbo_memif(cluster):
@@ -106,7 +106,7 @@ def jumbo_memif(cluster):
     for node in cluster.nodes:
         cluster.write_config(node, net=f"{{kind: memif, memif_dir: {memif}, mtu: 9000}}")
     whole_life(cluster)
-    check(all(node.says("8972 bytes") for node in cluster.nodes), "the datagrams are not large")
+    check(all(node.will_say("8972 bytes") for node in cluster.nodes), "the datagrams are not large")
 
 
 # ---- bad links, made by nftables in the switch ----

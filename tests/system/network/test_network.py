@@ -156,7 +156,7 @@ def xdp_as_the_release_left_it(cluster):
             node.start()
             wait_for(lambda: node.process.poll() is not None or node.status(), "the node to start")
             node.stop()
-        check(node.says("the host uses this node's ip on leat0"), "a warning about the shared address")
+        check(node.will_say("the host uses this node's ip on leat0"), "a warning about the shared address")
         node.enter = enter + after_libxdp(other, True)
         node.start()
         wait_for(lambda: node.ended("an XDP program that Leat cannot replace"), "another program to be refused")

@@ -295,7 +295,7 @@ def impostor(cluster, wires):
         frames.append(forger.datagram(forger.message(HELLO, stranger)))
     send(raw, frames, 2, 1000)
     check(counters(node)["drops", "IDENTITY"] - before["drops", "IDENTITY"] > 500, "IDENTITY was not counted")
-    check(node.says("ignoring a HELLO that claims its id"), "nothing was said")
+    check(node.will_say("ignoring a HELLO that claims its id"), "nothing was said")
     grows(leader)
     check(all(p["known"] for p in node.answer()["peers"]), "an impostor sent the peers away")
     check(ledger.stop()["unknown"] == 0, "appends failed")

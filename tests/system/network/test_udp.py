@@ -146,7 +146,7 @@ def routed_with_names(cluster):
         wait_for(lambda: third.ended("'db3.test' does not resolve"), "node 3 to refuse its own name")
         third.process = None
         cluster.leader()
-        check(first.says("not resolved yet: db3.test"), f"the missing name is not reported: {first.last_lines(20)}")
+        check(first.will_say("not resolved yet: db3.test"), f"the missing name is not reported: {first.last_lines(20)}")
         ledger = load(cluster, first, size=3000, rate=500)
 
         give_address(wires, third, "10.77.3.3/24")
@@ -178,7 +178,7 @@ def narrow_and_slow_link(cluster):
         make_leader(first)
         ledger = load(cluster, first, size=20000, rate=200)
         grows(first, 50)
-        check(first.says("has an MTU of 1300") and counted(first, "tx_drop_size") > 0, first.last_lines(10))
+        check(first.will_say("has an MTU of 1300") and counted(first, "tx_drop_size") > 0, first.last_lines(10))
         check(fragments(first) == 0, "the kernel has fragmented datagrams")
         ip("tc", "-n", wires.names[1], *"qdisc add dev leat0 root tbf rate 8mbit burst 4k limit 8k".split())
         wait_for(lambda: counted(first, "tx_drop_no_buffer") > 0, "the queue's drops to be counted")
@@ -206,7 +206,7 @@ def small_buffers(cluster):
 
 def overflow_nothing(cluster):
     leader = cluster.start()
-    check(leader.says("receive buffer 416 KiB"), leader.last_lines(20))
+    check(leader.will_say("receive buffer 416 KiB"), leader.last_lines(20))
     late = cluster.follower()
     ledger = load(cluster, leader, size=200000, rate=0, inflight=64)
     grows(leader, 100)

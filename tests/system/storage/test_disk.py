@@ -243,7 +243,7 @@ def retained(cluster):
 def ended_fenced(node, *words):
     wait_for(lambda: node.process.poll() is not None, f"node {node.id} to fence itself", 90)
     check(node.process.returncode == FENCED, f"exit code {node.process.returncode}")
-    check(any(node.says(word) for word in words), f"it does not say {words}: {node.last_lines(4)}")
+    check(node.will_say(*words), f"it does not say {words}: {node.last_lines(4)}")
     node.process = None
 
 

@@ -108,7 +108,8 @@ def leader_paused(cluster):
     leader.go_on()
     under_load(cluster, others[0])
     told = wait_for(leader.status, "status")
-    check(told["absences"] > 0 and told["absence_max_ns"] > 0 and leader.says("stalled for"), "a pause was not told")
+    check(told["absences"] > 0 and told["absence_max_ns"] > 0 and leader.will_say("stalled for"),
+          "a pause was not told")
     for ledger in ledgers:
         ledger.stop()
     settle(cluster)
@@ -126,7 +127,7 @@ def follower_loses_power(cluster):
     under_load(cluster, leader)
     ledger.stop()
     settle(cluster)
-    check(follower.says("memory was lost"), "the loss of memory was not said")
+    check(follower.will_say("memory was lost"), "the loss of memory was not said")
 
 
 def leader_loses_power(cluster):
@@ -203,13 +204,13 @@ def sigterm_drains(cluster):
     ledger = load(cluster, other)
     under_load(cluster, other)
     leader.stop()
-    check(leader.says("stopped"), "a clean stop was not said")
+    check(leader.will_say("stopped"), "a clean stop was not said")
     under_load(cluster, other)
     leader.start()
     under_load(cluster, other)
     result = ledger.stop()
     check(result["unknown"] == 0 and result["no"] == 0, f"appends failed: {result}")
-    check(leader.says("clean stop"), "recovery did not see the clean stop")
+    check(leader.will_say("clean stop"), "recovery did not see the clean stop")
     settle(cluster)
 
 

@@ -87,7 +87,7 @@ def all_segments_of_a_trimmed_log(cluster):
         os.unlink(path)
     node.start()
     wait_for_records(node, data)
-    check(node.says("rebuilding this replica") and node.now()["base"] == 2 * SEGMENT, f"node 1: {node.now()}")
+    check(node.will_say("rebuilding this replica") and node.now()["base"] == 2 * SEGMENT, f"node 1: {node.now()}")
     cluster.level()
     cluster.verify_digests()
 

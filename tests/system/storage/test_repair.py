@@ -340,7 +340,7 @@ def met_by_a_reader(cluster):
         # node look once more, and find the damage again
         wait_for(lambda: counted(follower, [1], "damages") == counted(follower, [1], "repairs") > before,
                  "damage and repair to be counted")
-    check(follower.says("damaged between") and follower.says("is repaired"), "the node does not say so")
+    check(follower.will_say("damaged between") and follower.will_say("is repaired"), "the node does not say so")
     settle(cluster)
 
 

@@ -190,7 +190,7 @@ def hung_disk_is_healed(cluster):
         disk_of[three].freeze()
         data = append(three, log, 1, "before")
         until(lambda: placement(one, log)["replicas"] in ([1, 2, 4], [1, 2, 5]), "the replica to be rebuilt")
-        check(any(node.says("node 3 has a stuck disk for longer") for node in cluster.nodes), "the reason")
+        until(lambda: any(node.says("node 3 has a stuck disk for longer") for node in cluster.nodes), "the reason")
         data += append(three, log, 6, "during")
         disk_of[three].thaw()
         data += append(three, log, 1, "after")

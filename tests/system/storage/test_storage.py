@@ -149,7 +149,7 @@ def mended(cluster, leader, follower, said):
     ledger = load(cluster, leader, size=5000)
     follower.start()
     wait_for(follower.state, "the damaged node to answer")
-    check(follower.says(said), f"'{said}' was not said: {follower.last_lines(12)}")
+    check(follower.will_say(said), f"'{said}' was not said: {follower.last_lines(12)}")
     grows(follower, SEGMENT)
     wait_for(lambda: not any(log["damaged"] or log["amnesiac"] for log in follower.answer()["logs"]),
              "the repair of all logs, one of which the node may have led")

@@ -67,7 +67,7 @@ def lost_object(nodes, log, store, data):
         done = run(node, "tail", log, code=5)
         check(data.startswith(done.stdout) and 4 * MIB < len(done.stdout) < 5 * MIB,
               f"{len(done.stdout)}: {done.stderr}")
-        check(node.says("is missing in the object store"), "the node's warning")
+        check(node.will_say("is missing in the object store"), "the node's warning")
     check(run(nodes[0], "tail", log, "--from", 700).stdout == data[700 * LINE:], "the records behind the loss")
     until(lambda: ask(nodes[0], "health", code=None)["objects_lost"], "health to show the loss")
     store.request("PUT", name, flipped(kept))

@@ -265,7 +265,7 @@ def traces(cluster):
 
 def spins_without_a_core(cluster):
     node = cluster.start()
-    check(node.says("1 of 1 workers spin without a core of their own"), f"no warning: {node.last_lines(12)}")
+    check(node.will_say("1 of 1 workers spin without a core of their own"), f"no warning: {node.last_lines(12)}")
     node.stop()
     text = read_file(node.config)
     write_file(node.config, text.replace("idle: spin", "idle: spin, lcore: 0"))
@@ -332,7 +332,7 @@ def said_at_start(cluster):
     wait_for(node.state, "the node")
     for line in ("acknowledgement: durable, and replicated in 1 of 1 logs", "limits: largest entry 262144 bytes",
                  "default_log differs from the existing log", "the journal keeps its 32 MiB"):
-        check(node.says(line), f"not said: {line}")
+        check(node.will_say(line), f"not said: {line}")
 
 
 def in_use(cluster):

@@ -117,7 +117,7 @@ def development_falls_back(cluster):
         expect(doctor(node.config, before=node.enter), "io_uring", "warning", reason, "uses threads")
         node.start()
         check(node.answer()["storage_io"] == "threads", "the status names threads")
-        check(node.says(f"io_uring is not available ({reason}): using storage.io: threads"), node.last_lines(20))
+        check(node.will_say(f"io_uring is not available ({reason}): using storage.io: threads"), node.last_lines(20))
         expect(doctor(node.config), "io_uring", "warning", "the node uses threads")
         node.stop()
     must_run(*denied(), LEAT, "verify", node.data)
@@ -254,7 +254,7 @@ def run_as_root(cluster):
     cluster.leader()
     leat("log", "create", "orders", "--segment", "1MiB", "--socket", node.socket)
     node.stop()
-    check(node.says("belongs to user 64123"), "leatd does not warn")
+    check(node.will_say("belongs to user 64123"), "leatd does not warn")
     found = doctor(node.config)
     expect(found, "filesystem", "error", f"chown -R 64123:64123 {node.data}")
     for row in found["filesystem"]:
