@@ -13,9 +13,9 @@
 #include "standby/options.h"
 #include "standby/server.h"
 
-#define RETRY_NS (50 * STANDBY_MS_NS) /* doubles with each failure, up to the interval */
-#define LATE_NS  (10 * STANDBY_SECOND_NS)
-#define TELL_NS  (10 * STANDBY_SECOND_NS)
+#define BACKOFF_NS (50 * STANDBY_MS_NS) /* doubles with each failure, up to the interval */
+#define LATE_NS    (10 * STANDBY_SECOND_NS)
+#define TELL_NS    (10 * STANDBY_SECOND_NS)
 
 static const char help[] =
     "usage: leat standby follow --config FILE --from HOST[:PORT],... [--dir DIR] [--interval "
@@ -140,7 +140,7 @@ static void rest_until(uint64_t until_ns)
 
 static int rounds_run(const struct cli_common *common)
 {
-    for (uint64_t retry_ns = RETRY_NS; !standby_is_over();) {
+    for (uint64_t retry_ns = BACKOFF_NS; !standby_is_over();) {
         uint64_t began_ns = standby_now_ns();
         int rc = follow_round(&follower);
         if (rc != LEAT_OK && standby_is_over())
@@ -157,7 +157,8 @@ static int rounds_run(const struct cli_common *common)
             rest_until(began_ns + retry_ns);
         else
             rest_until(follower.servers[follower.chosen].is_follower ? 0 : began_ns + interval_ns);
-        retry_ns = rc == LEAT_OK ? RETRY_NS : least(2 * retry_ns, larger(interval_ns, RETRY_NS));
+        retry_ns =
+            rc == LEAT_OK ? BACKOFF_NS : least(2 * retry_ns, larger(interval_ns, BACKOFF_NS));
     }
     if (standby_is_promoted(&follower.directory))
         cli_say(CLI_OK, "standby follow: %s is being promoted", follower.directory.path);

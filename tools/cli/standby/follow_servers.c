@@ -11,7 +11,8 @@
 #include "standby/follower.h"
 
 #define CONNECT_NS (3 * STANDBY_SECOND_NS)
-#define RETRY_NS   (10 * STANDBY_SECOND_NS)
+#define SKIP_NS    (10 * STANDBY_SECOND_NS) /* a server that has timed out is not called */
+#define STAY_NS    (10 * STANDBY_SECOND_NS) /* with a server whose attempts fail (SB8) */
 
 /* ---- --from ---- */
 
@@ -100,7 +101,7 @@ int follow_server_fail(struct follower *follower, struct follow_server *server, 
         return FOLLOW_FAIL(follower, rc,
                            "the copy takes longer than a round: the next round continues it");
     if (rc == LEAT_EDEADLINE && follower->server_count > 1)
-        server->retry_ns = standby_now_ns() + RETRY_NS;
+        server->retry_ns = standby_now_ns() + SKIP_NS;
     return FOLLOW_FAIL(follower, rc, "%s: %s", server->name, server->link.error);
 }
 
@@ -187,7 +188,7 @@ void follow_servers_next(struct follower *follower)
 static void attempts_note(struct follower *follower)
 {
     if (follower->chosen_until_ns == 0)
-        follower->chosen_until_ns = standby_now_ns() + RETRY_NS;
+        follower->chosen_until_ns = standby_now_ns() + STAY_NS;
     else if (standby_now_ns() >= follower->chosen_until_ns)
         follow_servers_next(follower);
 }
