@@ -433,7 +433,8 @@ static bool order_is_confirmed(const struct recovery_order *order,
     return recovery->confirm(recovery->context, recovery_id(order));
 }
 
-/* SB15: no copy names the other promoted nodes, so only the configuration knows of them. */
+/* SB15: no copy names the other promoted nodes, so only the configuration knows of them. A lost id
+ * above them all is a mistake, and would use up the ids below it. */
 static int check_hosts(const struct leat_config *config, const struct recovery_order *order,
                        struct refusal refusal)
 {
@@ -447,6 +448,12 @@ static int check_hosts(const struct leat_config *config, const struct recovery_o
                           "report, or add it to --lost",
                           node_id);
     }
+    uint32_t highest_id = config->nodes[config->node_count - 1].id;
+    if (order->last_node_id > highest_id && recovery_bans(order, order->last_node_id))
+        return refuse(refusal, LEAT_EINVAL,
+                      "--lost has node %" PRIu32 ", but the standby's ids end at %" PRIu32
+                      ": correct --lost, or add that node to `nodes` in %s",
+                      order->last_node_id, highest_id, config->path);
     return LEAT_OK;
 }
 

@@ -792,7 +792,7 @@ These commands work on the data directory of a stopped node.
 	_stored_ and _logs_, each with log, name, outcome (whole, partial or empty), source, next_offset
 	and replicas. _may_split_transactions_ and _may_roll_back_services_ are true unless every log is
 	whole. It exits with 1 if the plan is not confirmed. operations.md has the procedure, which ends
-	with *verify --transactions*.
+	with *verify --transactions*. Nodes that are added later need ids above all of _IDS_.
 
 *recover* *--config* _FILE_ *--report* _REPORT_
 	Writes what the stopped node holds to a file, for the other survivors.

@@ -250,7 +250,9 @@ def sb15_a_recovery_needs_every_host_and_no_drill(cluster: Cluster) -> None:
                                     (drill, paths, "node11.report is not the report of a drill")]:
             text = recover(node, "--lost", 1, *given, "--yes", code=1)
             check(saying in text, f"expected '{saying}' in: {text}")
-        start_recovered([first, second], [1, 13])
+        text = recover(first, "--lost", "1,13,1213", *paths, "--yes", code=1)
+        check("--lost has node 1213, but the standby's ids end at 13" in text, text)
+        start_recovered([first, second], [1, 2, 13])  # the main site may have added node 2 after the cut
         same(records(first, "default"), data)
 
 
