@@ -261,6 +261,8 @@ int leat_node_check_promotion(const struct leat_config *config, const struct lea
     int rc = catalogue_read(&promotion);
     if (rc == LEAT_OK)
         rc = check_all(&promotion);
+    for (uint32_t i = 1; rc == LEAT_OK && i < cut->log_count; i++)
+        rc = leat_adopted_check(&cut->logs[i], error, error_bytes);
     free(promotion.catalogue);
     return rc;
 }

@@ -90,10 +90,10 @@ static int sealed_link(const struct adopting *adopting, const struct leat_adopte
 {
     char from[ADOPT_PATH_BYTES], to[ADOPT_PATH_BYTES];
     adopt_segment_path(directory, base_pos, to);
-    if (leat_path_size(adopt_segment_path(log->directory, base_pos, from)) !=
-        (int64_t)segment_bytes)
-        return leat_refuse(adopting->error, adopting->error_bytes, LEAT_ECORRUPT,
-                           "%s is missing or incomplete: use another standby host's copy", from);
+    adopt_segment_path(log->directory, base_pos, from);
+    int rc = adopt_sealed_check(from, segment_bytes, adopting->error, adopting->error_bytes);
+    if (rc != LEAT_OK)
+        return rc;
     bool is_there = link(from, to) == 0 ||
                     ((errno == EXDEV || errno == EPERM) && file_copy(from, to, segment_bytes));
     return is_there ? LEAT_OK : failed(adopting, to);

@@ -129,6 +129,33 @@ int adopt_segment_read(const struct leat_adopted_log *log, const struct leat_log
     return LEAT_OK;
 }
 
+int adopt_sealed_check(const char *path, uint64_t segment_bytes, char *error, unsigned error_bytes)
+{
+    if (leat_path_size(path) == (int64_t)segment_bytes)
+        return LEAT_OK;
+    return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
+                       "%s is missing or incomplete: use another standby host's copy", path);
+}
+
+int leat_adopted_check(const struct leat_adopted_log *log, char *error, unsigned error_bytes)
+{
+    char path[ADOPT_PATH_BYTES];
+    struct leat_format_config founding = {0};
+    struct leat_format_log sizes = {0};
+    int rc = leat_adopted_describe(log, &founding, &sizes, error, error_bytes);
+    if (rc != LEAT_OK)
+        return rc;
+    const struct leat_log_shape shape = adopt_shape(&founding.cluster, &sizes);
+    struct adopt_segment last = {.base_pos = leat_segment_base(&shape, log->end_pos - 1)};
+    rc = adopt_segment_read(log, &shape, &last, error, error_bytes);
+    leat_block_free(last.bytes);
+    for (uint64_t base_pos = log->start_pos; rc == LEAT_OK && base_pos < last.base_pos;
+         base_pos += shape.segment_bytes)
+        rc = adopt_sealed_check(adopt_segment_path(log->directory, base_pos, path),
+                                shape.segment_bytes, error, error_bytes);
+    return rc;
+}
+
 static void segment_visit(const struct leat_log_shape *shape, const struct adopt_segment *segment,
                           leat_frame_visit *visit, void *context)
 {

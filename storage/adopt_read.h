@@ -24,6 +24,9 @@ struct adopt_segment {
 int adopt_segment_read(const struct leat_adopted_log *log, const struct leat_log_shape *shape,
                        struct adopt_segment *segment, char *error, unsigned error_bytes);
 
+/* Checks only that the file is there, with its full size. */
+int adopt_sealed_check(const char *path, uint64_t segment_bytes, char *error, unsigned error_bytes);
+
 struct leat_log_shape adopt_shape(const struct leat_uuid *cluster,
                                   const struct leat_format_log *log);
 

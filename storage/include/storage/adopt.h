@@ -33,6 +33,9 @@ struct leat_adoption {
 int leat_adopted_describe(const struct leat_adopted_log *log, struct leat_format_config *ret_config,
                           struct leat_format_log *ret_log, char *error, unsigned error_bytes);
 
+/* Fails if the log's files would fail leat_storage_adopt(). Reads only what that reads. */
+int leat_adopted_check(const struct leat_adopted_log *log, char *error, unsigned error_bytes);
+
 /* Verifies and visits all frames of a log. */
 int leat_adopted_walk(const struct leat_adopted_log *log, leat_frame_visit *visit, void *context,
                       char *error, unsigned error_bytes);

@@ -22,6 +22,7 @@ from members import (MIB, Load, add_client, ask, audit, create, fill, healthy, r
 from objects import Keeper
 from promotions import (SMALL, Main, Standby, directory_of, end, following, found, is_empty, secure, segments, standby,
                         start_recovered)
+from sites import issue
 from test_encryption import section
 from test_owners import same
 from test_recover import records, recover, recover_all, reports
@@ -112,6 +113,8 @@ def sb9_sb13_status_fails_if_a_promotion_would(cluster: Cluster) -> None:
         fails(good.replace("nodes:\n", "nodes:\n" + crowd), "at most 64")
         fails(good.replace("memory: {", "memory: {budget: 8MiB, "), "raise memory.budget")
         fails(good.replace("node11.crt", "node12.crt").replace("node11.key", "node12.key"), "node12.crt")
+        issue(foreign := f"{cluster.dir}/foreign", cluster.uuid, 11)
+        fails(good.replace(f"{cluster.dir}/node11.", f"{foreign}/node11."), "is not trusted by the CAs")
         with tempfile.TemporaryDirectory(dir="/dev/shm") as memory:
             Path(memory, "data.standby").symlink_to(directory_of(node))
             fails(good.replace(f"data_dir: {node.data}", f"data_dir: {memory}/data"), "is in memory")
@@ -124,6 +127,20 @@ def sb9_sb13_status_fails_if_a_promotion_would(cluster: Cluster) -> None:
         refuses(node, *PROMOTE, "--dir", cluster.dir, saying="has no cut yet")
         refuses(node, "promote", "--drill", cluster.dir, saying="is not empty")
         refuses(node, "promote", "--drill", Path(node.data, "drill"), saying="lies in storage.data_dir")
+
+
+def status_finds_the_damage_that_fails_a_promotion(cluster: Cluster) -> None:
+    with lost_main(cluster) as (site, _):
+        node = site.node
+        end(site.followers[node])
+        first, sealed, last = sorted(directory_of(node).glob("log-2/*.segment"))
+        for path, at in (first, 100), (sealed, None), (last, 5000):
+            whole = path.read_bytes()
+            path.write_bytes(whole[:at] + b"damage" + whole[at + 6:] if at else b"")
+            for words in ["status"], PROMOTE:
+                refuses(node, *words, saying=str(path), code=5)
+            path.write_bytes(whole)
+        check(not standby(node, "status")["promoted"], "a refused promotion has ended the following")
 
 
 def sb7_a_drill_changes_nothing(cluster: Cluster) -> None:
@@ -456,6 +473,7 @@ TESTS = [
     ("sb7 sb10 a promotion ends at the cut and bans the old site",
      sb7_sb10_a_promotion_ends_at_the_cut_and_bans_the_old_site, settings(1)),
     ("sb9 sb13 status fails if a promotion would", sb9_sb13_status_fails_if_a_promotion_would, settings(1)),
+    ("status finds the damage that fails a promotion", status_finds_the_damage_that_fails_a_promotion, settings(1)),
     ("sb10 no node of a drill lacks the mark", sb10_no_node_of_a_drill_lacks_the_mark, settings(1)),
     ("sb7 a drill changes nothing", sb7_a_drill_changes_nothing, settings(1)),
     ("sb9 a switch and a failback lose nothing", sb9_a_switch_and_a_failback_lose_nothing, settings(3)),
