@@ -228,6 +228,8 @@ struct survey {
     const struct leat_survey *storage;
     struct recovery_copy copy; /* being read */
     uint64_t commit_offset;    /* of that copy */
+    uint64_t changed_pos;      /* likewise; see struct leat_recovery_step */
+    uint64_t *ret_changed_pos; /* for each of the report's copies, or NULL */
     bool begun;
     bool misfit;  /* a frame of log 0 does not fit its catalogue */
     bool unclean; /* some copy may have more in its arena */
@@ -263,13 +265,26 @@ static void survey_begin(struct survey *survey, const void *payload)
     survey->begun = true;
 }
 
+/* SB16: nodes write these by themselves, as when others stop. No user misses them. */
+static bool is_housekeeping(const struct leat_frame *frame, const void *payload)
+{
+    const uint32_t types = 1u << LEAT_FRAME_PAD | 1u << LEAT_FRAME_TERM | 1u << LEAT_FRAME_BASE |
+                           1u << LEAT_FRAME_SESSION_OPEN | 1u << LEAT_FRAME_SESSION_CLOSE |
+                           1u << LEAT_FRAME_CONFIG | 1u << LEAT_FRAME_TIER;
+    return (types >> leat_frame_type(frame) & 1) && leat_frame_claim(frame, payload) == 0;
+}
+
 static void survey_frame(void *context, uint64_t position, const struct leat_frame *frame,
                          const void *payload)
 {
     struct survey *survey = context;
     unsigned type = leat_frame_type(frame);
-    if (!survey->begun)
+    if (!survey->begun) {
         survey_begin(survey, payload);
+        survey->changed_pos = position; /* what lies below is not read */
+    }
+    if (!is_housekeeping(frame, payload))
+        survey->changed_pos = position + frame->length_bytes;
     if (position < survey->storage->commit_d)
         survey->commit_offset = frame->offset + leat_frame_records(frame);
     if (type == LEAT_FRAME_TERM)
@@ -305,6 +320,8 @@ static void survey_found(void *context, const struct leat_storage_log_info *info
         /* A damaged copy may answer for less than its journal says. */
         report->commits.offsets[report->commits.count++] =
             recovered->commit_d >= survey->storage->commit_d ? survey->commit_offset : 0;
+        if (survey->ret_changed_pos)
+            survey->ret_changed_pos[report->copy_count] = survey->changed_pos;
         report->copies[report->copy_count++] = *copy;
     }
     memset(copy, 0, sizeof(*copy));
@@ -313,9 +330,9 @@ static void survey_found(void *context, const struct leat_storage_log_info *info
 }
 
 static int report_make(const struct leat_config *config, struct recovery_report *report,
-                       struct refusal refusal)
+                       uint64_t *ret_changed_pos, struct refusal refusal)
 {
-    struct survey survey = {.report = report};
+    struct survey survey = {.report = report, .ret_changed_pos = ret_changed_pos};
     struct leat_survey storage = {.context = &survey, .visit = survey_frame, .found = survey_found};
     survey.storage = &storage;
     int rc = leat_replicas_survey(config->data_dir, &storage, refusal.text, refusal.bytes);
@@ -359,7 +376,7 @@ int leat_node_report(const struct leat_config *config, const char *path, char *e
     struct recovery_report *report = calloc(1, sizeof(*report));
     if (!report)
         return refuse(refusal, LEAT_ENOMEM, "out of memory");
-    int rc = report_make(config, report, refusal);
+    int rc = report_make(config, report, NULL, refusal);
     if (rc == LEAT_OK)
         rc = file_write(path, report, REPORT_BYTES, &report->commits, refusal);
     free(report);
@@ -371,6 +388,8 @@ int leat_node_report(const struct leat_config *config, const char *path, char *e
 struct reports {
     uint32_t count;
     struct recovery_report *all[LEAT_NODES_MAX]; /* by node id */
+    const struct recovery_report *own;
+    uint64_t changed_pos[LEAT_LOGS_MAX]; /* for each copy of `own` */
 };
 
 /* Takes the report over. One that is there already must be the same. */
@@ -405,7 +424,7 @@ static int reports_read(struct reports *reports, const struct leat_config *confi
         return refuse(refusal, LEAT_ENOMEM, "out of memory");
     int rc = path ? file_read(path, &report->file, REPORT_BYTES, report_magic(config),
                               &report->commits, config, refusal)
-                  : report_make(config, report, refusal);
+                  : report_make(config, report, reports->changed_pos, refusal);
     if (rc == LEAT_OK && !recovery_report_is_sane(report))
         rc = refuse(refusal, LEAT_ECORRUPT, "%s is not a valid report", path);
     if (rc == LEAT_OK)
@@ -414,7 +433,16 @@ static int reports_read(struct reports *reports, const struct leat_config *confi
     return rc;
 }
 
-static bool order_is_confirmed(const struct recovery_order *order,
+static uint64_t own_changed_pos(const struct reports *reports, uint32_t log_id)
+{
+    for (uint32_t i = 0; i < reports->own->copy_count; i++) {
+        if (reports->own->copies[i].row.log_id == log_id)
+            return reports->changed_pos[i];
+    }
+    return 0;
+}
+
+static bool order_is_confirmed(const struct recovery_order *order, const struct reports *reports,
                                const struct leat_recovery *recovery)
 {
     for (uint32_t i = 0; i < order->log_count; i++) {
@@ -425,6 +453,7 @@ static bool order_is_confirmed(const struct recovery_order *order,
                                               log->outcome == RECOVERY_EMPTY ? 0 : log->chosen_id,
                                           .is_whole = log->outcome == RECOVERY_WHOLE,
                                           .next_offset = log->next_offset,
+                                          .changed_pos = own_changed_pos(reports, log->row.log_id),
                                           .voter_count = log->config.count};
         for (unsigned v = 0; v < log->config.count; v++)
             step.voters[v] = log->config.replicas[v].node_id;
@@ -471,7 +500,7 @@ static int order_make(const struct leat_config *config, const struct leat_recove
         rc = check_hosts(config, order, refusal);
     if (rc == LEAT_OK)
         file_seal(&order->file, order_bytes(order), RECOVERY_ORDER_MAGIC, &config->cluster);
-    if (rc == LEAT_OK && !order_is_confirmed(order, recovery))
+    if (rc == LEAT_OK && !order_is_confirmed(order, reports, recovery))
         rc = refuse(refusal, LEAT_EAGAIN, "not confirmed: nothing was changed");
     if (rc == LEAT_OK && leat_storage_is_locked(config->data_dir))
         rc = refuse(refusal, LEAT_EINUSE,
@@ -496,6 +525,7 @@ int leat_node_recover(const struct leat_config *config, const struct leat_recove
         return refuse(refusal, LEAT_EINVAL, "expected 1 to %u different ids of lost nodes",
                       LEAT_NODES_MAX);
     int rc = reports_read(&reports, config, NULL, refusal);
+    reports.own = reports.all[0];
     for (uint32_t i = 0; i < recovery->report_count && rc == LEAT_OK; i++)
         rc = reports_read(&reports, config, recovery->reports[i], refusal);
     if (rc == LEAT_OK)

@@ -727,7 +727,7 @@ On a standby host, _FILE_ configures its future node, and *--dir* _DIR_ names th
 
 *standby status* *--config* _FILE_ [*--wait* [*--timeout* _TIME_]]
 	Shows the cut's age, each log's next offset, and what delays a newer cut. It fails unless this host
-	could be promoted. *--wait* first waits for two new cuts with equal offsets, and exits with 4 after
+	could be promoted. *--wait* first waits for two new cuts with equal ends, and exits with 4 after
 	_TIME_ (1m). *--json* prints _directory_, _following_, _promoted_, _promotable_, _rounds_, _failures_,
 	_received_bytes_, _delay_ and _cut_. That is null, or has time_ns, age_ns, history, feature_level,
 	from, nodes and logs.
@@ -793,6 +793,8 @@ These commands work on the data directory of a stopped node.
 	and replicas. _may_split_transactions_ and _may_roll_back_services_ are true unless every log is
 	whole. It exits with 1 if the plan is not confirmed. operations.md has the procedure, which ends
 	with *verify --transactions*. Nodes that are added later need ids above all of _IDS_.
+	With *--dry-run*, each log also has changed_position. From there on, this node's copy has no record,
+	fence, trim or other change by a user.
 
 *recover* *--config* _FILE_ *--report* _REPORT_
 	Writes what the stopped node holds to a file, for the other survivors.

@@ -11,6 +11,7 @@ from hosts import Rack, run
 from playbooks import ASK_KV, NEXT, Playbooks, boot, build, next_version, process_of
 
 DRILL = "LEAT_SOCKET=/run/leat/drill.sock "
+HAS_GRANT = "leat log info late | grep -q everyone"
 AS_NOBODY = "setpriv --reuid 65534 --regid 65534 --clear-groups "
 
 
@@ -171,22 +172,29 @@ def drill(sites):
     check_standby(sites)
 
 
-def refuse_late_record(sites):
-    """The record comes after the only server that has its log has stopped, and before the nodes stop."""
-    log = json.loads(sites.main[0].shell("leat log create late --replicas 1 --json").stdout)["log"]
+def refuse_late(sites, change, is_done, saying):
+    """The change comes after the only server that has its log has stopped, and before the nodes stop."""
+    log = json.loads(sites.main[0].shell("leat log info late --json").stdout)["log"]
     view = json.loads(sites.main[0].shell("leat node ls --json").stdout)
     holders = next(row["replicas"] for row in view["logs"] if row["id"] == log)
     fault = "/run/systemd/system/leat-standby-serve.service.d"
     for host in sites.main:
-        script = "echo one | leat append --log late" if host.id in holders else \
-            "until leat tail late | grep -q one; do sleep 0.1; done"
+        script = change if host.id in holders else f"until {is_done}; do sleep 0.1; done"
         host.shell(f"mkdir {fault} && cat >{fault}/late.conf && systemctl daemon-reload",
                    input=f"[Service]\nExecStopPost=sh -c '{script}'\n")
     out = sites.play("switch.yml", code=2)[0]
-    check("log 'late' ends at offset 1" in out and "the main site runs" in out, out[-3000:])
+    check(saying in out and "the main site runs" in out, out[-3000:])
     for host in sites.main:
         host.shell(f"rm -r {fault} && systemctl daemon-reload")
     check_standby(sites)
+
+
+def refuse_late_changes(sites):
+    sites.main[0].shell("leat log create late --replicas 1")
+    refuse_late(sites, "echo one | leat append --log late", "leat tail late | grep -q one",
+                "log 'late' ends at offset 1")
+    refuse_late(sites, "leat fence late 7 && leat log allow late everyone:read", HAS_GRANT,
+                "log 'catalogue' was changed after the cut")
 
 
 def switch(sites):
@@ -195,6 +203,7 @@ def switch(sites):
     check_off(sites.main)
     check_promoted(sites)
     check(sites.standby[0].shell("leat tail late").stdout == "one\n", "the late record")
+    sites.standby[0].shell(HAS_GRANT + " && leat fence late 7 2>&1 | grep -q 'epoch is 7'")
     sites.repeats("switch.yml")
     sites.refuses("must stay off", "cluster.yml")
     sites.refuses("the host is promoted", "upgrade.yml")
@@ -263,7 +272,7 @@ def standby_site(cluster):
         refuse_inventories(sites)
         set_up(sites)
         drill(sites)
-        refuse_late_record(sites)
+        refuse_late_changes(sites)
         switch(sites)
         fail_back(sites, 201)
         lose_main_site(sites)

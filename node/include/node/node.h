@@ -58,6 +58,7 @@ struct leat_recovery_step {
     uint32_t source_id;   /* whose copy it continues from; 0: none survives */
     bool is_whole;        /* a quorum survives */
     uint64_t next_offset; /* where that copy ends */
+    uint64_t changed_pos; /* this node's own copy has only housekeeping from here on; 0: no copy */
     uint32_t voter_count;
     uint32_t voters[LEAT_MEMBERS_MAX];
 };

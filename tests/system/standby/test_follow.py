@@ -4,6 +4,7 @@
 import contextlib
 import fcntl
 import json
+import itertools
 import os
 import shutil
 import struct
@@ -78,6 +79,10 @@ def waiting(cluster):
     gate.on(CUT, lambda body: append(node, "default", ["more"]) or body)
     host = Host(cluster).follow(gate)
     until(lambda: "'default' still changes" in host.status("--wait", "--timeout", "1s", code=4)["text"], "the busy log")
+    numbers = itertools.count(100)
+    for name, line in ("default", "fence default {}"), ("catalogue", "log configure default --retention-age {}d"):
+        gate.on(CUT, lambda body, line=line: run(node, *line.format(next(numbers)).split()) and body)
+        until(lambda: f"'{name}' still changes" in host.status("--wait", "--timeout", "1s", code=4)["text"], name)
     gate.open()
     same(host.catch_up()["default"]["next_offset"], ask(node, "log", "info", "default")["next_offset"])
 

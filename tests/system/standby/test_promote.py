@@ -3,6 +3,7 @@
 """leat standby promote makes a cluster of a standby's cut (docs/internals/promotion.md)."""
 import contextlib
 import itertools
+import json
 import os
 import re
 import shutil
@@ -228,6 +229,36 @@ def sb9_a_switch_and_a_failback_lose_nothing(cluster: Cluster) -> None:
             for path in Path(cluster.nodes[0].data).glob("w0/log-*/genesis"):
                 same(Path(home.node.data, "w0", path.parent.name, path.name).read_bytes(), path.read_bytes())
             home.cluster.verify_digests()
+
+
+def sb16_stopped_nodes_tell_changes_from_elections(cluster: Cluster) -> None:
+    """What switch.yml compares."""
+    main, old = found(cluster), cluster.nodes[0]
+    for name in "fenced", "trimmed":
+        create(old, name)
+    write_mib(old, "trimmed", 2)
+    write(old, "default", 5)
+    with following(main, 11) as site:
+        site.catch_up()
+        end(site.followers[site.node])
+        ends = {row["name"]: row["end_position"] for row in standby(site.node, "status")["cut"]["logs"]}
+
+    def changed() -> set[str]:
+        main.stop()
+        plans = [recover(node, "--lost", ",".join(map(str, {1, 2, 3} - {node.id})), "--dry-run", "--json")
+                 for node in cluster.nodes]
+        for node in cluster.nodes:
+            node.start()
+        old.answer()
+        healthy(old)
+        return {row["name"] for plan in plans for row in json.loads(plan)["logs"]
+                if row["changed_position"] > ends[row["name"]]}
+    for _ in range(2):  # the second time, every log has had an election
+        check(not (names := changed()), f"elections count as changes of {names}")
+    run(old, "fence", "fenced", 7)
+    run(old, "log", "trim", "trimmed", "--position", MIB)
+    run(old, "log", "allow", "default", "everyone:read")
+    check((names := changed()) == {"catalogue", "fenced", "trimmed"}, f"the changed logs: {names}")
 
 
 def sb9_a_host_with_an_older_cut_catches_up(cluster: Cluster) -> None:
@@ -477,6 +508,7 @@ TESTS = [
     ("sb10 no node of a drill lacks the mark", sb10_no_node_of_a_drill_lacks_the_mark, settings(1)),
     ("sb7 a drill changes nothing", sb7_a_drill_changes_nothing, settings(1)),
     ("sb9 a switch and a failback lose nothing", sb9_a_switch_and_a_failback_lose_nothing, settings(3)),
+    ("sb16 stopped nodes tell changes from elections", sb16_stopped_nodes_tell_changes_from_elections, settings(3)),
     ("sb9 a host with an older cut catches up", sb9_a_host_with_an_older_cut_catches_up, settings(3)),
     ("sb15 a recovery needs every host and no drill", sb15_a_recovery_needs_every_host_and_no_drill, settings(1)),
     ("sb15 hosts with different histories are not joined", sb15_hosts_with_different_histories_are_not_joined,

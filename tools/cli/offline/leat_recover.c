@@ -62,6 +62,8 @@ static void show_json(const struct dialogue *dialogue, const struct leat_recover
                                               : "empty");
     cli_add_number(object, "source", step->source_id);
     cli_add_number(object, "next_offset", step->next_offset);
+    if (dialogue->dry_run) /* it differs between survivors, so it is no part of a stored plan */
+        cli_add_number(object, "changed_position", step->changed_pos);
     cJSON *replicas = cJSON_AddArrayToObject(object, "replicas");
     for (uint32_t i = 0; i < step->voter_count; i++)
         cJSON_AddItemToArray(replicas, cJSON_CreateNumber(step->voters[i]));

@@ -24,10 +24,10 @@ static const char help[] =
     "unless this host could be promoted from that cut. An old cut is no failure.\n"
     "\n"
     "  --config FILE           the leat.yaml of leat standby follow\n" STANDBY_DIR_HELP
-    "  --wait                  first wait for two cuts with equal offsets, both taken after this\n"
+    "  --wait                  first wait for two cuts with equal ends, both taken after this\n"
     "                          command began. If the main site's programs are stopped, the "
     "standby\n"
-    "                          then has all their records\n"
+    "                          then has all their records and changes\n"
     "  --timeout TIME          stop waiting after TIME, with exit code 4 [1m]\n"
     "  --json                  print one JSON object\n"
     "\n"
@@ -44,13 +44,13 @@ struct status {
 
 /* ---- --wait ---- */
 
-/* Returns the first log that differs, or NULL. */
+/* Returns the first log that differs, or NULL. Fences and log 0's changes take no offsets. */
 static const struct standby_log *log_changed(const struct standby_cut *before,
                                              const struct standby_cut *after)
 {
     for (uint32_t i = 0; i < after->log_count; i++) {
         const struct standby_log *old = standby_cut_log(before, after->logs[i].row.log_id);
-        if (!old || old->end_offset != after->logs[i].end_offset)
+        if (!old || old->end_pos != after->logs[i].end_pos)
             return &after->logs[i];
     }
     return before->log_count != after->log_count ? &after->logs[0] : NULL;
@@ -64,7 +64,7 @@ static int wait_fail(const struct cli_common *common, struct status *status, con
     bool is_following = standby_is_locked(&status->directory);
     if (is_following && busy[0] && !status->state.delay[0])
         return cli_fail(CLI_UNKNOWN, LEAT_EDEADLINE,
-                        "%s: log '%s' still changes: stop the programs that append, and the "
+                        "%s: log '%s' still changes: stop the programs that change it, and the "
                         "gateways and services",
                         common->name, busy);
     return cli_fail(CLI_UNKNOWN, LEAT_EDEADLINE, "%s: no two new cuts came in time: %s",

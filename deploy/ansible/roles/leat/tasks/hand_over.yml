@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Runs on both sites. It stops the main site, and fails unless every standby host has all records of the stopped
+# Runs on both sites. It stops the main site, and fails unless every standby host has all changes of the stopped
 # nodes' disks. After a failure the main site runs again, unless the standby is promoted.
 - name: Note how far an earlier run has come
   ansible.builtin.set_fact:
@@ -44,7 +44,7 @@
       when: leat_is_main
       changed_when: leat_host.runs
 
-    # The plan for the loss of all other nodes says where each of this node's copies ends.
+    # The plan for the loss of all other nodes says where each of this node's copies ends, and last changed.
     - name: Read the offsets on the node's disk
       ansible.builtin.command:
         cmd: >-
@@ -79,7 +79,7 @@
   when: leat_is_main and leat_problem != '' and leat_can_return
   changed_when: true
 
-- name: Refuse a switch that would lose records
+- name: Refuse a switch that would lose something
   ansible.builtin.fail:
     msg: >-
       {{ leat_problem }}.
