@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A release's own packages and playbooks form a cluster. The changelog's steps then upgrade it under load.
 
-From 0.4.0 on, a release also runs a service, and the cluster returns to that release once."""
+From 0.4.0 on, a release also runs a service, and the cluster returns to that release once. From 0.5.0 on, the service
+has remote callers too."""
 import glob
 import itertools
 import json
@@ -158,16 +159,19 @@ def upgrade_release(release, cluster):
         books.variables["leat_kafka"] = has_kafka = "leat-kafka" in units
         books.variables["leat_grpc"] = "leat-grpc" in units
         for node_id, host in enumerate(hosts, 1):
-            host.shell(f"ip link set lo up && ip address add 10.78.0.{node_id}/24 dev eth0")  # for Kafka's clients
+            host.shell(f"ip link set lo up && ip address add 10.78.0.{node_id}/24 dev eth0")  # for remote clients
             books.list(host, node_id, leat_rack=host.name, leat_kafka_listen=f"10.78.0.{node_id}:9092",
-                       leat_kafka_options="--allow-insecure")
+                       leat_kafka_options="--allow-insecure", leat_grpc_listen=f"10.78.0.{node_id}:50051",
+                       leat_grpc_options="--allow-insecure")
         books.play("site.yml")
         check(all(running_versions(host, units) == {version} for host in hosts), "the old programs run")
         hosts[0].shell("leat log create audited")
         log = json.loads(hosts[0].shell("leat log info audited --json").stdout)["log"]
         load, gateway_load = Load(hosts, [log], rate=25), GatewayLoad(hosts, has_kafka)
         has_service = release in (FORMAT_1, PREVIOUS)
-        service = has_service and ServiceLoad(hosts, compile_tally(old_source, old_dist, f"{cluster.dir}/old"))
+        gateways = [books.hosts[host.name]["leat_grpc_listen"] for host in hosts if "leat-grpc" in units]
+        service = has_service and ServiceLoad(hosts, compile_tally(old_source, old_dist, f"{cluster.dir}/old"),
+                                              gateways)
         hosts[0].shell("leat backup /var/tmp/backup")
         books.source, books.variables["leat_packages"] = SOURCE, dist
         books.variables["leat_grpc"] = has_service

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A release's test service on the hosts: a process on each, and one caller that never restarts."""
+"""A release's test service on the hosts: a process on each, and callers that never restart."""
 import glob
 import json
 import os
@@ -40,10 +40,25 @@ def await_process(host, unit):
     return pid
 
 
-class ServiceLoad(threading.Thread):
-    """Every call must get its reply, which is the number of calls so far."""
+class Caller:
+    def __init__(self, host, socket, *options):
+        self.process = subprocess.Popen([os.path.join(HERE, "shell.sh"), host.pid, "exec /opt/tally"], text=True,
+                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.session = self.ask(" ".join([f"open {socket} tally ann {int(60000 * PATIENCE)} {HOUR_MS}", *options]))
 
-    def __init__(self, hosts, program):
+    def ask(self, line):
+        print(line, file=self.process.stdin, flush=True)
+        words = self.process.stdout.readline().split()
+        check(words[:1] == ["ok"], f"{line[:40]}: {words}")
+        return int(words[1])
+
+
+class ServiceLoad(threading.Thread):
+    """Every call must get its reply, which is the number of calls so far. The callers take turns.
+
+    One caller is local. Each of `gateways` is the first choice of a remote one, which runs on another host."""
+
+    def __init__(self, hosts, program, gateways):
         super().__init__(daemon=True)
         self.hosts, self.count, self.is_stopped, self.processes = hosts, 0, False, {}
         self.unit = "tally"
@@ -51,9 +66,9 @@ class ServiceLoad(threading.Thread):
         for host in hosts:
             shutil.copy(program, f"/proc/{host.pid}/root/opt")
             self.start_process(host)
-        self.caller = subprocess.Popen([os.path.join(HERE, "shell.sh"), hosts[1].pid, "exec /opt/tally"], text=True,
-                                       stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        self.session = self.ask(f"open /run/leat/leat.sock tally ann {int(60000 * PATIENCE)} {HOUR_MS}")
+        self.callers = [Caller(hosts[1], "/run/leat/leat.sock")]
+        self.callers += [Caller(hosts[i - 1], "/nonexistent", "gateways=" + ",".join(gateways[i:] + gateways[:i]),
+                                "user=app", "password=secret") for i in range(len(gateways))]
         self.start()
         self.advances()
 
@@ -73,15 +88,9 @@ class ServiceLoad(threading.Thread):
             self.start_process(host)
             self.advances()
 
-    def ask(self, line):
-        print(line, file=self.caller.stdin, flush=True)
-        words = self.caller.stdout.readline().split()
-        check(words[:1] == ["ok"], f"{line[:40]}: {words}")
-        return int(words[1])
-
     def run(self):
         while not self.is_stopped:
-            total = self.ask("call add 1 " + "x" * 1000)
+            total = self.callers[self.count % len(self.callers)].ask("call add 1 " + "x" * 1000)
             check(total == self.count + 1, f"call {self.count + 1} got the total {total}")
             self.count = total
             time.sleep(PAUSE_SECONDS)
@@ -107,17 +116,19 @@ class ServiceLoad(threading.Thread):
         self.unit = "leat-service@tally"
         first.shell("leat service upgrade tally --format 2")
         self.advances()
-        first.shell("leat service snapshot tally")
-        sessions = json.loads(first.shell("leat service sessions tally --json").stdout)["sessions"]
-        check([row["session"] for row in sessions] == [self.session], f"the caller's session: {sessions}")
         check(service_info(first)["format"] == 2, "the service's format")
 
     def audit(self):
+        self.hosts[0].shell("leat service snapshot tally")
         self.advances()
         self.is_stopped = True
         self.join()
-        self.caller.communicate(timeout=60 * PATIENCE)
-        print(f"# the service answered {self.count} calls")
+        sessions = json.loads(self.hosts[0].shell("leat service sessions tally --json").stdout)["sessions"]
+        check(sorted(row["session"] for row in sessions) == sorted(caller.session for caller in self.callers),
+              f"the callers' sessions: {sessions}")
+        for caller in self.callers:
+            caller.process.communicate(timeout=60 * PATIENCE)
+        print(f"# the service answered {self.count} calls of {len(self.callers)} callers")
         for host in self.hosts:
             check(pid_of(host, self.unit) == self.processes[host], f"the process on {host.name} has ended")
             check(host.shell("leat service call tally 'add 0'").stdout.split() == [str(self.count)], "the total")
