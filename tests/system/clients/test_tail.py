@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import folders  # noqa: F401
 from cluster import BUILD, LEAT, PATIENCE, check, library, run_tests, wait_for
+from members import run
 
 TAILS = os.path.join(BUILD, "tests", "system", "tails")
 EAGAIN = -2
@@ -87,6 +88,29 @@ def stopping(cluster):
         check(asked.result() == EAGAIN, f"the question ended with {asked.result()}")
 
 
+def new_name(cluster):
+    """A command does not deny a log that its node has not yet heard of."""
+    cluster.start()
+    late, *others = cluster.nodes
+    late.stop()
+    run(others[0], "log", "create", "new")
+    for other in others:
+        other.pause()
+    late.start()
+    before = late.now(0)["counters"]["tail_questions"]
+    with ThreadPoolExecutor() as pool:
+        commands = [pool.submit(run, late, "append", "--log", "new", data=b"a\n"),
+                    pool.submit(run, late, "txn", data=b"new\tb\n")]
+        wait_for(lambda: any(command.done() for command in commands) or
+                 late.now(0)["counters"]["tail_questions"] >= before + len(commands), "their questions")
+        for other in others:
+            other.go_on()
+        for command in commands:
+            command.result()
+    run(late, "tail-position", "new")
+    check(sorted(run(late, "tail", "new").stdout.split()) == [b"a", b"b"], "the records")
+
+
 def shared(cluster):
     """Questions that come while a round is on its way share the next one."""
     leader = cluster.start()
@@ -113,6 +137,7 @@ TESTS = [
     ("questions share a round", shared, {"election": "[6s, 8s]"}),
     ("the tail without a leader", leaderless, {}),
     ("a node that stops ends its questions", stopping, {}),
+    ("a node that lags finds a new log by its name", new_name, {}),
     ("the tail of an undisturbed log", undisturbed, {}),
     ("the tail while leaders are paused", paused, {}),
     ("the tail while leaders are killed", killed, {"workers": 2}),

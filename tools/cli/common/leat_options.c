@@ -121,6 +121,8 @@ int cli_log(const struct cli_common *common, const char *text, uint32_t *ret_log
         return cli_usage(common, "'%s' is too long for a log name, expected at most %u bytes", text,
                          LEAT_LOG_NAME_BYTES - 1);
     int rc = leat_log_find(common->socket, text, &entry);
+    if (rc == LEAT_ENOLOG && leat_logs_sync(common->socket) == LEAT_OK) /* this node may lag */
+        rc = leat_log_find(common->socket, text, &entry);
     if (rc == LEAT_ENOLOG && cli_is_topic(common, text))
         return cli_fail(CLI_FAILED, rc,
                         "%s: '%s' is a topic, not a log: use --topic or leat topic, or name a "

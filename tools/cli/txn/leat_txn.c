@@ -101,24 +101,39 @@ static void refuse_unknown_log(const struct txn_job *job, const char *where, con
                cli_log_suggestion(job->common, name));
 }
 
+static int catalogue_read(struct txn_job *job)
+{
+    return leat_logs(job->common->socket, job->catalogue, leat_limits()->logs_max,
+                     &job->catalogue_count);
+}
+
+static const struct leat_log_entry *catalogue_find(const struct txn_job *job, const char *name)
+{
+    uint64_t number = UINT64_MAX;
+    (void)cli_number(name, UINT32_MAX, &number);
+    for (size_t i = 0; i < job->catalogue_count; i++) {
+        if (job->catalogue[i].log == number || strcmp(job->catalogue[i].name, name) == 0)
+            return &job->catalogue[i];
+    }
+    return NULL;
+}
+
 /* Finds a log by its name or number. Returns NULL after a message that begins with `where`. */
 static struct txn_log *log_find(struct txn_job *job, const char *where, const char *name)
 {
-    uint64_t number = UINT64_MAX;
-    const struct leat_log_entry *entry = job->catalogue, *end = entry + job->catalogue_count;
-    (void)cli_number(name, UINT32_MAX, &number);
-    while (entry < end && entry->log != number && strcmp(entry->name, name) != 0)
-        entry++;
-    for (unsigned i = 0; entry < end && i < job->log_count; i++) {
+    const struct leat_log_entry *entry = catalogue_find(job, name);
+    if (!entry && leat_logs_sync(job->common->socket) == LEAT_OK && catalogue_read(job) == LEAT_OK)
+        entry = catalogue_find(job, name); /* this node may have lagged */
+    for (unsigned i = 0; entry && i < job->log_count; i++) {
         if (job->logs[i].entry.log == entry->log)
             return &job->logs[i];
     }
-    if (entry < end && entry->log != 0 && job->log_count < LEAT_TXN_LOGS) {
+    if (entry && entry->log != 0 && job->log_count < LEAT_TXN_LOGS) {
         job->ring_bytes += PART_ROOM;
         job->logs[job->log_count] = (struct txn_log){.entry = *entry};
         return &job->logs[job->log_count++];
     }
-    if (entry >= end)
+    if (!entry)
         refuse_unknown_log(job, where, name);
     else if (entry->log == 0)
         refuse(CLI_FAILED, LEAT_EINVAL,
@@ -425,7 +440,7 @@ static int txn_run(struct txn_job *job, const struct cli_list *conditions)
     job->records = calloc((size_t)RECORDS_MAX, sizeof(*job->records));
     if (!job->catalogue || !job->records)
         return refuse(CLI_FAILED, LEAT_ENOMEM, "out of memory");
-    int rc = leat_logs(job->common->socket, job->catalogue, most, &job->catalogue_count);
+    int rc = catalogue_read(job);
     if (rc != LEAT_OK)
         return cli_fail_look(job->common, rc);
     for (unsigned i = 0; i < conditions->count && exit_code == CLI_OK; i++)

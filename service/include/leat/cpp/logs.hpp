@@ -226,7 +226,10 @@ class Client
     Log log(const std::string &name) const
     {
         leat_log_entry entry{};
-        int rc = leat_log_find(detail::or_null(connection_->socket), name.c_str(), &entry);
+        const char *socket = detail::or_null(connection_->socket);
+        int rc = leat_log_find(socket, name.c_str(), &entry);
+        if (rc == LEAT_ENOLOG && leat_logs_sync(socket) == LEAT_OK) // this node may lag
+            rc = leat_log_find(socket, name.c_str(), &entry);
         if (rc != LEAT_OK)
             throw Error(rc, name + ": " + leat_error_text(rc));
         return Log(connection_, name, entry.log, LEAT_ACK_DURABLE);
