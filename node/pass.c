@@ -192,8 +192,7 @@ static void pass_role_changed(struct node_log *log, const struct leat_core_effec
     log->table->led_changed = true;
     logs_note_reign(log, core->role == LEAT_LEADER ? core->term : 0);
     log_tell_leadership(log);
-    if (log->table->round_trip_ns != 0) /* a new leader must not keep a candidate's timeout */
-        campaign_adapt(log);
+    campaign_adapt(log); /* a new leader must not keep a candidate's timeout */
     log->leading.preferred_ns = 0;
     log->leading.hosts = log->leading.append_limit = 0;
     uint32_t leader = peers_node_id(log->peers, core->leader);

@@ -307,13 +307,23 @@ static void election_reply(struct leat_core *core, const struct leat_message *re
                   (core->uncertain ? LEAT_MESSAGE_DAMAGED : 0));
 }
 
+/* EL3: the candidate that has this vote may have won, and its first heartbeat be in flight. */
+static bool election_awaits_winner(const struct leat_core *core, uint8_t rival)
+{
+    return core->role == LEAT_FOLLOWER && core->leader == LEAT_CORE_NOBODY &&
+           core->voted_for != LEAT_CORE_NOBODY && core->voted_for != core->config.self &&
+           core->voted_for != rival &&
+           core->now_ns - core->candidacy_ns < core->config.election_min_ns;
+}
+
 static void election_pre_vote_request(struct leat_core *core, const struct leat_message *request)
 {
     const struct leat_core_peer *peer = &core->peers[request->from];
     if (peer->owes_vote_reply && peer->vote_reply_after != 0)
         return; /* EL2: an answer would take the place of the vote that this peer is owed */
     bool granted = request->term > core->term && !election_is_sticky(core, request) &&
-                   !election_is_writing(core) && election_log_is_up_to_date(core, request);
+                   !election_is_writing(core) && !election_awaits_winner(core, request->from) &&
+                   election_log_is_up_to_date(core, request);
     election_reply(core, request, granted, 0);
 }
 
@@ -335,6 +345,7 @@ __attribute__((noinline)) void election_vote_request(struct leat_core *core,
     if (granted && core->voted_for == LEAT_CORE_NOBODY) {
         core->voted_for = request->from;
         core->voted_name = request->from_name;
+        core->candidacy_ns = core->now_ns;
         disk_vote(core);
         election_reset_timer(core);
     }

@@ -36,6 +36,7 @@ struct log_leading {
     uint64_t full_pos;         /* its end when an append last found no room */
     uint64_t spared_pos;       /* its end when the balancer last left it here for the hosts' sake */
     uint64_t unfit_ns;         /* since when a better voter could take over */
+    uint64_t better;           /* the voters that have been better ever since */
     uint32_t unfit_term;       /* in which it has tried a transfer for that reason */
     uint64_t left_ns;          /* when it last began a transfer, or stepped down for that reason */
     struct leat_memory failure; /* of such a handover (FT7) */

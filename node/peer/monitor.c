@@ -122,12 +122,13 @@ struct leat_estimate monitor_way(const struct peer_table *peers, unsigned from, 
                                   .is_troubled = peer->wire_version >= LEAT_WIRE_VERSION_FITNESS};
 }
 
-uint32_t monitor_told_most_us(const struct peer_table *peers, unsigned from, unsigned to)
+struct leat_estimate monitor_told_way(const struct peer_table *peers, unsigned from, unsigned to)
 {
-    uint32_t most_us = from == peers->env->self && from != to
-                           ? peers->all[peers->of_member[to]].monitor.told_most_us
-                           : monitor_way(peers, from, to).most_us;
-    return most_us < LEAT_ESTIMATE_UNKNOWN ? most_us : 0;
+    struct leat_estimate way = monitor_way(peers, from, to);
+    if (from == peers->env->self && from != to)
+        way.most_us = peers->all[peers->of_member[to]].monitor.told_most_us;
+    way.least_us = 0;
+    return way.most_us < LEAT_ESTIMATE_UNKNOWN ? way : (struct leat_estimate){0};
 }
 
 /* Returns true if a rating is in doubt. */

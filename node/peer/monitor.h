@@ -50,6 +50,7 @@ struct monitor_peer {
     uint8_t logged_via;
     uint8_t hops;                   /* of the route */
     uint64_t direct_ns, relayed_ns; /* when a message last came each way */
+    uint64_t uncut_ns;              /* the last tick at which the link was not cut */
     uint64_t heartbeat_ns;          /* when the last direct one came, */
     uint64_t silence_ns;            /* and the longest time without one since the last report */
     bool is_counted;                /* the next two are those of a report */
@@ -112,8 +113,8 @@ const struct monitor_report *monitor_report_of(const struct peer_table *peers,
 void monitor_tick(struct peer_table *peers);
 /* The round trip on the route between two members, of which either may be this node. */
 struct leat_estimate monitor_way(const struct peer_table *peers, unsigned from, unsigned to);
-/* FT18. The upper bound of that way, as `from` tells it to others. 0: it tells none. */
-uint32_t monitor_told_most_us(const struct peer_table *peers, unsigned from, unsigned to);
+/* FT18. That way's upper bound and trouble, as `from` tells them. Zeros: it tells no bound. */
+struct leat_estimate monitor_told_way(const struct peer_table *peers, unsigned from, unsigned to);
 /* The peer has a new incarnation. */
 void monitor_forget(struct peer_table *peers, unsigned index);
 /* A heartbeat or a reply is about to be sent. */
@@ -151,8 +152,8 @@ void relay_choose_route(struct peer_table *peers, unsigned index);
 bool relay_is_possible(struct peer_table *peers, unsigned index);
 /* The worker of the peer whose link stands for all that this worker has to it. */
 unsigned monitor_worker(const struct peer_table *peers, const struct node_peer *peer);
-/* For a peer with a relay. False: that has fallen silent, so the message shall take the link. If
- * the link is cut, this has sent a copy to the relay. */
+/* For a peer with a relay. False: that has fallen silent, or the cut is new, so the message shall
+ * take the link. If the link is cut, this has sent a copy to the relay. */
 bool relay_is_enough(struct peer_table *peers, unsigned index, unsigned to_worker,
                      const struct leat_wire_header *header, const void *payload);
 /* In place of peers_transmit_direct(), for a finished message to a peer with a relay. */

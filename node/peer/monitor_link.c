@@ -178,6 +178,8 @@ void monitor_judge_link(struct peer_table *peers, unsigned index)
         monitor->both &= (uint16_t)~LEAT_TROUBLE_SUSPECT;
     if (monitor->both & LEAT_TROUBLE_CUT)
         monitor->link = LEAT_NO_WAY;
+    else
+        monitor->uncut_ns = peers->env->now_ns;
 }
 
 /* ---- the log for people ---- */

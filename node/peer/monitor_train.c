@@ -131,15 +131,17 @@ static bool train_is_lost(const struct monitor_peer *monitor)
            leat_meter_loss_ppm(&monitor->meter) > 1000000 / LEAT_LOSS_TOLERANCE;
 }
 
+/* The link layer learns late that a path has become longer, and has no samples of an idle one. */
 static void train_end(struct peer_table *peers, struct node_peer *peer,
                       const struct node_link *link, uint64_t sending_ns)
 {
     const struct leat_config *config = peers->env->config;
-    const struct leat_train_limits limits = {.reference = peers->monitor.train_reference,
-                                             .floor_ns = monitor_noise_us(peers) * 1000,
-                                             .budget_ns =
-                                                 least(config->election_min_ns / 8, BUDGET_NS_MAX),
-                                             .min_rtt_ns = transport_min_rtt_ns(link)};
+    const struct leat_train_limits limits = {
+        .reference = peers->monitor.train_reference,
+        .floor_ns = monitor_noise_us(peers) * 1000,
+        .budget_ns = least(config->election_min_ns / 8, BUDGET_NS_MAX),
+        .min_rtt_ns =
+            larger(transport_min_rtt_ns(link), peer->monitor.meter.best_us * UINT64_C(1000))};
     leat_train_end(&peer->monitor.health, peers->env->now_ns, sending_ns, &limits);
 }
 

@@ -24,12 +24,16 @@ static const struct monitor_report *relay_report(const struct peer_table *peers,
 
 /* FT15. A relay that loses too probably has the link's limit, unless trains show a slow link. */
 static struct leat_estimate detour_under_load(const struct peer_table *peers,
-                                              const struct monitor_peer *monitor)
+                                              const struct monitor_peer *monitor, unsigned troubles)
 {
     struct leat_estimate detour = leat_meter_under_load(&monitor->detour, peers->env->now_ns);
+    detour.is_troubled |= (troubles & (LEAT_TROUBLE_LOSSY | LEAT_TROUBLE_LIMITED)) != 0;
     if (!detour.is_troubled || (monitor->both & (LEAT_TROUBLE_SLOW | LEAT_TROUBLE_CUT)))
         return detour;
-    return leat_estimate_worse(detour, leat_meter_under_load(&monitor->meter, peers->env->now_ns));
+    return leat_estimate_worse(detour,
+                               monitor->both & LEAT_TROUBLE_LATE
+                                   ? leat_meter_under_load(&monitor->meter, peers->env->now_ns)
+                                   : monitor->link);
 }
 
 static struct route route_through(const struct peer_table *peers, const struct node_peer *peer,
@@ -47,8 +51,11 @@ static struct route route_through(const struct peer_table *peers, const struct n
         way.most_us = (uint32_t)larger(way.most_us, LEAT_ESTIMATE_UNKNOWN);
     if (via != peer->via && ((relay->monitor.both | onward->both) & LEAT_TROUBLE_SUSPECT))
         way.is_troubled = true;
-    return (struct route){via, onward->hops + 1u,
-                          leat_estimate_worse(way, detour_under_load(peers, &peer->monitor))};
+    return (struct route){
+        via, onward->hops + 1u,
+        leat_estimate_worse(
+            way, detour_under_load(peers, &peer->monitor,
+                                   relay->monitor.both | (onward->hops == 1 ? onward->both : 0)))};
 }
 
 /* Among relays that are alike, the present one stays, unless another has fewer hops. */

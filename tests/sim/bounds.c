@@ -110,6 +110,7 @@ static const struct sim_bounds table[] = {
     {"sick_then", 0, 3, SIM_ANY},
     {"counts_sickness", 0, 2, SIM_ANY},
     {"cures", 0, 3, SIM_ANY},
+    {"cures_shift", 0, 1000, SIM_ANY},
     {"loose", 0, 1, SIM_ANY},
     {"encrypt", 0, 2, SIM_ANY},
     {"epoch_bits", 0, 24, SIM_ANY},

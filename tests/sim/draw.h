@@ -224,6 +224,7 @@
     X(sick_follower, "profile sick: 1 if a follower has it")                                       \
     X(counts_sickness, "the run is that of the profile sick (1) or cures (2)")                     \
     X(cures, "profile cures: 1 none; 2 the node dies; 3 then the client's node leads")             \
+    X(cures_shift, "random numbers that the network and the disks skip at the first cure")         \
     X(loose, "1: about a fourth of the scene's numbers are drawn instead")                         \
     X(clients_sleep, "1: clients sleep until they are woken, also beside workers that poll")
 

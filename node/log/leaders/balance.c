@@ -98,8 +98,8 @@ static uint64_t balance_best(const struct node_log *log, uint64_t members)
     return appending == 0 || (placed >= 0 && (members >> placed & 1)) ? members : appending;
 }
 
-/* That voter commits sooner, or has a sound way to a host that appends (FT19). Or this node's port
- * sends slowly, and would have to send each byte only once. */
+/* That voter commits sooner, or has a sound or a shorter way to a host that appends (FT19). Or this
+ * node's port sends slowly, and would have to send each byte only once. */
 static bool balance_gains(const struct node_log *log, unsigned member, struct fitness own)
 {
     struct fitness theirs = fitness_of(log, member);
@@ -114,15 +114,24 @@ static bool balance_gains(const struct node_log *log, unsigned member, struct fi
     if (!(soundest & bit) || theirs.rank > own.rank ||
         (fitness_flags(log, member) & LEAT_FITNESS_DISK_TROUBLES))
         return false;
-    /* FT2: a troubled successor must have fewer troubled links, and be no slower. */
+    /* FT2: a troubled successor must have fewer troubled links, and be no slower. One that needs a
+     * flapping link would lose the log in the next outage. */
+    bool flaps =
+        log->peers->all[log->peers->of_member[member]].monitor.both & LEAT_TROUBLE_FLAPPING;
     if (theirs.commit.is_troubled &&
-        (soundest != bit || fitness_is_better(log, own, theirs) || !own.commit.is_troubled))
+        (soundest != bit || flaps || fitness_is_better(log, own, theirs) ||
+         !own.commit.is_troubled))
         return false;
+    if (fitness_is_delayed(log) &&
+        leat_estimate_is_better(fitness_for_hosts(log, member, theirs.commit),
+                                fitness_for_hosts(log, log->env->self, own.commit),
+                                monitor_noise_us(log->peers)))
+        return true;
     return fitness_relieves_host(log, member) || (soundest == bit && fitness_sends_slowly(log));
 }
 
-/* The best of the voters that are better than this leader. 0: there is none. A voter that only has
- * a better rank waits for the balancer. */
+/* The voters that are better than this leader. One that only has a better rank waits for the
+ * balancer. */
 static uint64_t balance_better(const struct node_log *log, struct fitness own)
 {
     uint64_t better = 0;
@@ -135,7 +144,7 @@ static uint64_t balance_better(const struct node_log *log, struct fitness own)
         if (balance_gains(log, member, own))
             better |= leat_member_bit(member);
     }
-    return balance_best(log, balance_harmless(log, better, own));
+    return balance_harmless(log, better, own);
 }
 
 /* FT9: a transfer needs the successor to have every byte, which a bad link may never achieve. So
@@ -171,9 +180,14 @@ static bool balance_unfit(struct node_log *log)
         leat_memory_note(&leading->failure, now_ns, LEAT_WHILE_NS);
     if (better == 0 || leading->unfit_term != log->core.term)
         leading->unfit_term = 0;
+    /* FT11: the best voter must have been a better one all the time. */
+    uint64_t best = balance_best(log, better);
+    if (!(leading->better & best))
+        leading->unfit_ns = 0;
+    leading->better = leading->unfit_ns != 0 ? leading->better & better : better;
     if (leat_has_lasted(&leading->unfit_ns, better != 0, now_ns, LEAT_WHILE_NS) &&
         !leat_memory_holds(&leading->failure, now_ns))
-        balance_give_up(log, better);
+        balance_give_up(log, leading->better & best);
     log->peers->monitor.plans_remedy |= leading->unfit_ns != 0;
     return better != 0;
 }
@@ -196,10 +210,13 @@ static bool balance_disk_blocks(const struct node_log *log)
     return (is_full && disk->hangs) || unwritten_bytes > log->arena.arena_bytes / 2;
 }
 
+/* One write has lasted as long as any remedy waits. It has also left time for the disk's rating,
+ * and then for those of the links (FT21). */
 static bool balance_disk_hangs(const struct node_log *log, struct fitness own)
 {
     const struct node_verdict *disk = &log->env->disk;
-    return disk->hangs && (disk->flags & LEAT_FITNESS_DISK_SLOW) &&
+    uint64_t ratings_ns = monitor_tick_ns(log->peers) * 2 * LEAT_FITNESS_SAMPLES;
+    return disk->hangs && disk->write_us >= larger(LEAT_WHILE_NS, ratings_ns) / 1000 &&
            disk->write_us / LEAT_FITNESS_TIMES > own.commit.least_us &&
            !fitness_serves_itself(log, log->env->self);
 }
@@ -251,26 +268,25 @@ static int balance_wanted(struct node_log *log)
     return other.rank < own.rank || (is_placed && is_as_good) ? target : -1;
 }
 
-/* FT16: the log's last leader runs, and the link to it has a fault. */
+/* FT16: the log's last leader runs, and its disk or the link to it has a fault. */
 static bool balance_sees_fault(const struct node_log *log)
 {
     const struct node_peer *peer = peers_other(log->peers, log->leading.predecessor_id);
     return peer && !(peer->monitor.both & LEAT_TROUBLE_CUT) &&
-           (peer->monitor.both & (LEAT_TROUBLE_AVOID | LEAT_TROUBLE_LATE | LEAT_TROUBLE_SLOWED));
+           ((peer->monitor.both & (LEAT_TROUBLE_AVOID | LEAT_TROUBLE_LATE | LEAT_TROUBLE_SLOWED)) ||
+            (fitness_flags(log, peer->member) & LEAT_FITNESS_DISK_SLOW));
 }
 
-/* FT14: the hosts that append would be worse off. Then the wait begins again, until nobody has
- * appended during one. */
+/* FT14: the hosts that append would be worse off, or have a troubled way. Then the wait begins
+ * again, until nobody has appended during one. */
 static bool balance_spares_hosts(struct node_log *log, unsigned target)
 {
-    uint64_t troubled = fitness_troubled_ways(log, target, log->leading.hosts) &
-                        ~fitness_troubled_ways(log, log->env->self, log->leading.hosts);
+    uint64_t troubled = fitness_troubled_ways(log, target, log->leading.hosts);
     if (log->leading.spared_pos == log->core.memory_pos ||
         (troubled == 0 &&
          balance_harmless(log, leat_member_bit(target), fitness_of(log, log->env->self)) != 0))
         return false;
     log->leading.spared_pos = log->core.memory_pos;
-    log->leading.preferred_ns = 0;
     return true;
 }
 
@@ -284,13 +300,15 @@ static void balance_spread(struct node_log *log, enum fitness_rank own)
         heartbeat_catch_up(log);
         target = balance_wanted(log);
     }
+    bool keeps_rank = target >= 0 && fitness_rank(log, (unsigned)target) == own;
+    if (keeps_rank && balance_spares_hosts(log, (unsigned)target))
+        target = -1;
     /* A voter that suspects one of its links will know within a few ticks. */
     if (!leat_has_lasted(&log->leading.preferred_ns, target >= 0, log->env->now_ns,
                          log->env->config->placement.balance_after_ns) ||
         target < 0 || logs->walks.transfers_left == 0 ||
         (fitness_flags(log, (unsigned)target) & LEAT_FITNESS_TESTING) ||
-        (fitness_rank(log, (unsigned)target) == own &&
-         (balance_sees_fault(log) || balance_spares_hosts(log, (unsigned)target))))
+        (keeps_rank && balance_sees_fault(log)))
         return;
     logs->walks.transfers_left--;
     logs->balanced_ns = log->env->now_ns;
@@ -326,7 +344,9 @@ bool balance_visit(struct log_table *logs, uint32_t index)
     enum fitness_rank own = fitness_rank(log, logs->env->self);
     if (own == FITNESS_DRAINED)
         balance_drain(log);
-    else if (!balance_unfit(log))
+    else if (balance_unfit(log))
+        log->leading.preferred_ns = 0;
+    else
         balance_spread(log, own);
     return true;
 }

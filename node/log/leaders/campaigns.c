@@ -2,6 +2,7 @@
  *
  * See campaigns.h.
  */
+#include "base/compare.h"
 #include "logs.h"
 
 #define ROUND_TRIPS 8u /* that an election takes, with its writes */
@@ -18,12 +19,25 @@ void campaigns_note_round_trip(struct log_table *logs, uint64_t round_trip_ns)
         logs->congested_ns = logs->env->now_ns + config->election_min_ns / 2;
 }
 
+/* The candidate that has this replica's vote may be further away than a majority. Its first
+ * heartbeat comes a round trip after the vote. */
+static uint64_t candidate_round_trip_ns(const struct node_log *log)
+{
+    unsigned candidate = log->core.voted_for;
+    if (log->core.role != LEAT_FOLLOWER || candidate >= LEAT_NODES_MAX ||
+        candidate == log->env->self || log->peers->node_ids[candidate] == 0)
+        return 0;
+    return monitor_wait_ns(log->peers->all[log->peers->of_member[candidate]].monitor.way);
+}
+
 /* A follower that has a leader keeps its timeout: it may sleep with it for long. */
 void campaign_adapt(struct node_log *log)
 {
     const struct leat_config *config = log->env->config;
     uint64_t round_trip_ns = log->table->round_trip_ns;
-    uint64_t more_ns = log->core.leader == LEAT_CORE_NOBODY ? ROUND_TRIPS * round_trip_ns : 0;
+    uint64_t more_ns = log->core.leader == LEAT_CORE_NOBODY
+                           ? ROUND_TRIPS * larger(round_trip_ns, candidate_round_trip_ns(log))
+                           : 0;
     log->core.config.retransmit_ns = config->heartbeat_ns / 4 + 3 * round_trip_ns;
     log->core.config.election_min_ns = config->election_min_ns + more_ns / 2;
     log->core.config.election_max_ns = config->election_max_ns + more_ns;

@@ -41,14 +41,13 @@ enum fitness_rank fitness_rank(const struct node_log *log, unsigned member)
                : FITNESS_PREFERRED;
 }
 
-/* FT18: another voter's way has the upper bound that either end remembers. */
+/* FT18: another voter's way has the upper bound and the trouble that either end tells. */
 static struct leat_estimate way_of(const struct node_log *log, unsigned member, unsigned voter)
 {
     struct leat_estimate way = monitor_way(log->peers, member, voter);
-    if (member != log->env->self)
-        way.most_us =
-            (uint32_t)larger(way.most_us, monitor_told_most_us(log->peers, voter, member));
-    return way;
+    return member == log->env->self
+               ? way
+               : leat_estimate_worse(way, monitor_told_way(log->peers, voter, member));
 }
 
 /* A commit need not wait for its leader's disk. A bad one is a trouble all the same, because the
@@ -186,6 +185,19 @@ bool fitness_sends_slowly(const struct node_log *log)
     return true;
 }
 
+bool fitness_is_delayed(const struct node_log *log)
+{
+    for (uint64_t left = fitness_candidates(log); left != 0;) {
+        const struct monitor_peer *monitor =
+            &log->peers->all[log->peers->of_member[leat_member_take(&left)]].monitor;
+        const struct leat_estimate usual = {.most_us = monitor->meter.usual_us};
+        if (monitor->link.is_troubled ||
+            !leat_estimate_is_better(usual, monitor->link, monitor_noise_us(log->peers)))
+            return false;
+    }
+    return true;
+}
+
 /* ---- successors ---- */
 
 uint64_t fitness_candidates(const struct node_log *log)
@@ -249,14 +261,14 @@ __attribute__((noinline)) void fitness_defer_campaign(struct node_log *log)
     if (core->leader != LEAT_CORE_NOBODY)
         others &= ~leat_member_bit(core->leader);
     struct fitness own = fitness_as_successor(log, log->env->self);
-    bool defers = false;
+    bool defers = false, has_left = log->leading.left_ns > core->leader_heard_ns;
     while (others != 0 && !defers) {
         unsigned member = leat_member_take(&others);
         uint64_t way_ns = monitor_wait_ns(leat_estimate_add(
             monitor_way(log->peers, log->env->self, member), write_of(log, member)));
         defers = now_ns - led_ns <
                      DEFERRED_TIMEOUTS * (config->election_max_ns + way_ns) + config->patience_ns &&
-                 fitness_is_better(log, fitness_as_successor(log, member), own);
+                 (has_left || fitness_is_better(log, fitness_as_successor(log, member), own));
     }
     if (!defers)
         return;

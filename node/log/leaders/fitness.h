@@ -41,6 +41,8 @@ uint64_t fitness_troubled_ways(const struct node_log *log, unsigned member, uint
 bool fitness_is_suspect(const struct node_log *log, unsigned member);
 /* The other voters all find the link from this node slow, and the way back is not far slower. */
 bool fitness_sends_slowly(const struct node_log *log);
+/* The links to all other voters are sound, but clearly longer than they were. */
+bool fitness_is_delayed(const struct node_log *log);
 /* FT19. Under that voter, a host that appends would have a way without trouble in place of a
  * troubled one, and no host the reverse. */
 bool fitness_relieves_host(const struct node_log *log, unsigned member);

@@ -167,7 +167,8 @@ void catch_up_take_data(struct node_log *replica, unsigned peer, const struct le
 
 /* ---- the survey ---- */
 
-/* A log that grows faster than the replica fetches would keep it out of the quorum for ever. */
+/* A log that grows faster than the replica fetches would keep it out of the quorum for ever. But
+ * on a slow disk it would help no commit, and only stop its host's programs again. */
 bool catch_up_goes_on(struct node_log *replica)
 {
     struct log_catch_up *state = &replica->stand_in.catch_up;
@@ -176,7 +177,8 @@ bool catch_up_goes_on(struct node_log *replica)
         return false;
     if (end_pos < state->goal_pos)
         return true;
-    if (state->goal_pos != 0 && commit_d - end_pos >= state->lag_bytes)
+    if (state->goal_pos != 0 && commit_d - end_pos >= state->lag_bytes &&
+        !replica->env->disk.slow.is_bad)
         return false;
     state->goal_pos = commit_d;
     state->lag_bytes = commit_d - end_pos;

@@ -341,8 +341,8 @@ struct leat_core {
 
     /* timers */
     uint64_t election_deadline_ns;
-    uint64_t leader_heard_ns; /* 0: never in this term */
-    uint64_t candidacy_ns;
+    uint64_t leader_heard_ns;      /* 0: never in this term */
+    uint64_t candidacy_ns;         /* when its own began, or when it voted for another */
     uint64_t recovery_deadline_ns; /* end of the wait of U1; 0: no election waits */
     uint8_t leaderless_terms;      /* in a row, up to a limit */
     bool is_candidacy_open;        /* it has campaigned in this term, and followed nobody since */

@@ -22,10 +22,13 @@ void *sick_creator_main(void *context)
                                          .entry_bytes_max = 64u << 10,
                                          .retention_bytes = 16u << 20};
     uint32_t id = 0;
+    int rc = LEAT_EAGAIN;
+    /* An attempt that has timed out may have created the log. */
     while (!operator_has_upgraded() ||
-           leat_log_create(cluster_socket(0), &entry, SIM_S, &id, NULL, 0) != LEAT_OK)
+           ((rc = leat_log_create(cluster_socket(0), &entry, SIM_S, &id, NULL, 0)) != LEAT_OK &&
+            rc != LEAT_EEXISTS))
         thread_sleep(20 * SIM_MS);
-    sick_load.is_created = id == SICK_LOG;
+    sick_load.is_created = rc == LEAT_EEXISTS || id == SICK_LOG;
     return context;
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "check_private.h"
+#include "fitness.h"
 #include "client.h"
 #include "storage/peek.h"
 #include "spread.h"
@@ -292,13 +293,30 @@ void check_stuck_begin(unsigned node)
         stuck_pos[id] = check_replicas[node][id].memory_pos;
 }
 
-/* It leads no log that it had to write, unless only its own host appends to that (FT14). */
+/* FT14: only its own host appends, or every other voter would serve the hosts more slowly. */
+static bool serves_hosts_best(const struct node_log *log)
+{
+    unsigned self = log->env->self;
+    struct leat_estimate own = fitness_for_hosts(log, self, fitness_of(log, self).commit);
+    own.most_us = own.least_us;
+    if (log->leading.hosts == leat_member_bit(self))
+        return true;
+    for (uint64_t left = fitness_candidates(log); left != 0;) {
+        unsigned other = leat_member_take(&left);
+        if (leat_estimate_is_as_good(fitness_for_hosts(log, other, fitness_of(log, other).commit),
+                                     own, monitor_noise_us(log->peers)))
+            return false;
+    }
+    return fitness_candidates(log) != 0;
+}
+
+/* It leads no log that it had to write, unless a handover would slow the appends. */
 void check_stuck_end(unsigned node)
 {
     for (uint32_t id = 0; id < LEDGER_LOGS_MAX; id++) {
         const struct replica *replica = &check_replicas[node][id];
         if (replica->log && replica->role == LEAT_LEADER && replica->durable_pos < stuck_pos[id] &&
-            replica->log->leading.hosts != leat_member_bit(replica->log->env->self))
+            !serves_hosts_best(replica->log))
             world_fail("L4", "node %u leads log %u, and its disk is stuck; the others are well",
                        node + 1, id);
     }

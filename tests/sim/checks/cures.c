@@ -14,6 +14,7 @@
 #include "check_private.h"
 #include "drawn_sickness.h"
 #include "faults.h"
+#include "fitness.h"
 #include "client.h"
 #include "sickness.h"
 
@@ -27,13 +28,24 @@
 enum { CURES_ON, CURES_OFF, CURES_DEAD_REMOTE, CURES_DEAD_LOCAL };
 
 static struct {
-    bool are_off;
+    bool are_off, has_faults;
     bool was_due;                     /* a handover or a relay, since the faults began */
     uint32_t terms[SICK_LOG + 1];     /* of each log's last handover */
     uint32_t handovers[SICK_LOG + 1]; /* those that have failed too */
 } cures;
 
 /* ---- the switch ---- */
+
+/* A cure sends other datagrams, so it also changes which get lost later, and who wins an election.
+ * `cures_shift` has that effect alone. */
+static void note_due(void)
+{
+    for (uint64_t i = 0; cures.has_faults && !cures.was_due && i < draw.cures_shift; i++) {
+        (void)world_draw(STREAM_NETWORK, 2);
+        (void)world_draw(STREAM_DISK, 2);
+    }
+    cures.was_due = true;
+}
 
 /* It times the wait before a change of route, or before a handover. */
 static bool is_wait_for_cure(const uint64_t *since_ns)
@@ -53,6 +65,22 @@ static bool is_wait_for_cure(const uint64_t *since_ns)
     return false;
 }
 
+/* What a leader knows when it hands over. */
+static void trace_estimates(const struct node_log *log, int successor)
+{
+    const uint32_t *ids = log->peers->node_ids;
+    for (unsigned from = 0; from < DRAWN_NODES; from++) {
+        for (unsigned to = 0; to < DRAWN_NODES; to++) {
+            struct leat_estimate estimate =
+                from == to ? fitness_of(log, from).commit : monitor_way(log->peers, from, to);
+            world_trace("log %u goes to node %u: %s %u-%u takes %u to %u us%s", log->id,
+                        ids[successor], from == to ? "commit" : "way", ids[from], ids[to],
+                        estimate.least_us, estimate.most_us,
+                        estimate.is_troubled ? ", troubled" : "");
+        }
+    }
+}
+
 /* NOLINTBEGIN(bugprone-reserved-identifier) */
 bool __real_leat_has_lasted(uint64_t *since_ns, bool holds, uint64_t now_ns, uint64_t wanted_ns);
 bool __wrap_leat_has_lasted(uint64_t *since_ns, bool holds, uint64_t now_ns, uint64_t wanted_ns);
@@ -66,19 +94,22 @@ bool __wrap_leat_has_lasted(uint64_t *since_ns, bool holds, uint64_t now_ns, uin
         return __real_leat_has_lasted(since_ns, holds, now_ns, wanted_ns);
     bool is_due =
         __real_leat_has_lasted(since_ns, !(cures.are_off && cures.was_due), now_ns, wanted_ns);
-    cures.was_due |= is_due;
+    if (is_due)
+        note_due();
     return is_due && !cures.are_off;
 }
 
 void __wrap_log_transfer(struct node_log *log, int member)
 {
-    cures.was_due = true;
+    note_due();
     if (cures.are_off && !sick_load.is_placing)
         return;
     if (log->id <= SICK_LOG && cures.terms[log->id] != log->core.term) {
         cures.terms[log->id] = log->core.term;
         cures.handovers[log->id]++;
     }
+    if (world.trace && draw.counts_sickness == 2)
+        trace_estimates(log, member);
     __real_log_transfer(log, member);
 }
 /* NOLINTEND(bugprone-reserved-identifier) */
@@ -242,6 +273,7 @@ void cures_run(void)
     set_balance_after(&sickness);
     (void)sick_most_changes();
     memset(&cures, 0, sizeof(cures));
+    cures.has_faults = true;
     cures.are_off = draw.cures != CURES_ON;
     if (draw.cures >= CURES_DEAD_REMOTE) {
         kill_and_place(sickness.faults[0].node, host);
