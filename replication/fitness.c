@@ -82,7 +82,6 @@ static void train_time(struct leat_link_health *health, uint64_t now_ns, uint64_
     if (health->best_ns == 0 || health->most_ns < health->best_ns)
         health->best_ns = health->most_ns;
     health->measured_ns = now_ns;
-    health->is_slowed = health->least_ns >= threshold_of(limits->floor_ns, health->best_ns);
     leat_rating_compare(&health->slow, health->least_ns, limits->floor_ns, limits->reference);
     if (health->slow.is_bad && health->slow.against == 0)
         health->was_faster = health->best_ns <= health->least_ns / LEAT_FITNESS_TIMES;
@@ -114,8 +113,6 @@ unsigned leat_health_troubles(const struct leat_link_health *health, bool may_be
     unsigned troubles = health->slow.is_bad ? LEAT_TROUBLE_AVOID : 0;
     if (leat_health_is_in_doubt(health))
         troubles |= LEAT_TROUBLE_SUSPECT;
-    if (health->is_slowed && !health->slow.is_bad)
-        troubles |= LEAT_TROUBLE_SLOWED;
     if (health->slow.is_bad && (!may_be_slower || health->was_faster))
         troubles |= LEAT_TROUBLE_SLOW;
     return troubles | (health->small_mtu.is_bad ? LEAT_TROUBLE_SMALL_MTU | LEAT_TROUBLE_AVOID : 0u);

@@ -39,7 +39,7 @@ static const struct field leat_wire_way_fields[] = {
     F(leat_wire_way, route, "as above"),
     F(leat_wire_way, least_us, "lower bound of the route's round trip; 2^32 - 1: there is none"),
     F(leat_wire_way, most_us, "upper bound"),
-    F(leat_wire_way, inbound, "1 LATE, 2 FLAPPING, 4 LIMITED, 8 SUSPECT, 16 SLOWED"),
+    F(leat_wire_way, inbound, "1 LATE, 2 FLAPPING, 4 LIMITED, 8 SUSPECT"),
     F(leat_wire_way, both, "likewise, for both directions"),
     F(leat_wire_way, is_troubled, "1 if a link of the route has AVOID"),
     F(leat_wire_way, reserved, "zero"),

@@ -70,6 +70,11 @@ test('node-routes',
     dependencies: [node_dep, cmocka_dep]),
   protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
 
+test('node-bulk-credit',
+  executable('test_bulk_credit', 'test_bulk_credit.c', include_directories: inc_node_private,
+    dependencies: [node_dep, cmocka_dep]),
+  protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
+
 test('node-trains',
   executable('test_trains', 'test_trains.c', include_directories: inc_node_private,
     dependencies: [node_dep, cmocka_dep]),

@@ -66,12 +66,42 @@ static void a_troubled_relay_serves_only_while_the_link_is_cut(void **state)
     assert_false(relays_after(1));
 }
 
+static void a_lossy_relay_replaces_only_a_late_link(void **state)
+{
+    (void)state;
+    peers.all[TARGET].monitor.link = (struct leat_estimate){50000, 50000, true};
+    relay->link.is_troubled = true;
+    relay->both = LEAT_TROUBLE_LOSSY;
+    assert_false(relays_after(8));
+    peers.all[TARGET].monitor.both = LEAT_TROUBLE_LATE;
+    assert_true(relays_after(5));
+}
+
+static void a_detour_that_loses_under_load_ends(void **state)
+{
+    (void)state;
+    static struct leat_link layer;
+    struct node_peer *target = &peers.all[TARGET];
+    const struct leat_estimate link = target->monitor.link;
+    target->links[0].layer = &layer;
+    assert_true(relays_after(5));
+    for (unsigned tick = 0; tick < 2; tick++) {
+        layer.sent_total += 1000;
+        layer.lost_total += 200;
+        monitor_judge_link(&peers, TARGET);
+    }
+    target->monitor.link = link;
+    assert_false(relays_after(1));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_sound_relay_is_taken_after_a_second, setup),
         cmocka_unit_test_setup(a_suspect_link_begins_no_detour_and_ends_none, setup),
         cmocka_unit_test_setup(a_troubled_relay_serves_only_while_the_link_is_cut, setup),
+        cmocka_unit_test_setup(a_lossy_relay_replaces_only_a_late_link, setup),
+        cmocka_unit_test_setup(a_detour_that_loses_under_load_ends, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

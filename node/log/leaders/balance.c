@@ -273,7 +273,7 @@ static bool balance_sees_fault(const struct node_log *log)
 {
     const struct node_peer *peer = peers_other(log->peers, log->leading.predecessor_id);
     return peer && !(peer->monitor.both & LEAT_TROUBLE_CUT) &&
-           ((peer->monitor.both & (LEAT_TROUBLE_AVOID | LEAT_TROUBLE_LATE | LEAT_TROUBLE_SLOWED)) ||
+           ((peer->monitor.both & (LEAT_TROUBLE_AVOID | LEAT_TROUBLE_LATE)) ||
             (fitness_flags(log, peer->member) & LEAT_FITNESS_DISK_SLOW));
 }
 

@@ -31,7 +31,6 @@ enum leat_link_trouble {
     LEAT_TROUBLE_LIMITED = 1024, /* it loses more than the link layer tolerates */
     LEAT_TROUBLE_WARNED = 1792,  /* the causes of which health warns */
     LEAT_TROUBLE_SUSPECT = 2048, /* it had one outage, or its trains have begun to be bad */
-    LEAT_TROUBLE_SLOWED = 4096,  /* its newest train was slow by the measure of its own past */
 };
 
 /* All zeros: good. */
@@ -58,7 +57,6 @@ struct leat_train {
 struct leat_link_health {
     struct leat_rating slow, small_mtu;
     bool was_faster;         /* than the newest sample, by LEAT_FITNESS_TIMES */
-    bool is_slowed;          /* as LEAT_TROUBLE_SLOWED */
     uint32_t train_bytes;    /* to ask for next; 0: the first size */
     uint32_t least_ns;       /* the newest train took at least so long for each unit, */
     uint32_t most_ns;        /* and at most so long; 0: there was none */
