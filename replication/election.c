@@ -338,10 +338,14 @@ __attribute__((noinline)) void election_vote_request(struct leat_core *core,
     }
     if (request->term > core->term && !election_is_sticky(core, request))
         core_follow(core, request->term, LEAT_CORE_NOBODY, 0);
-    bool granted = request->term == core->term && core->role == LEAT_FOLLOWER &&
+    /* EL4: the request may come after the timeout, because its candidate had to write first. */
+    bool may_vote = core->role == LEAT_FOLLOWER || core->role == LEAT_PRE_CANDIDATE;
+    bool granted = request->term == core->term && may_vote &&
                    (core->voted_for == LEAT_CORE_NOBODY ||
                     (core->voted_for == request->from && core->voted_name == request->from_name)) &&
                    election_log_is_up_to_date(core, request);
+    if (granted && core->role == LEAT_PRE_CANDIDATE)
+        core_follow(core, core->term, LEAT_CORE_NOBODY, 0);
     if (granted && core->voted_for == LEAT_CORE_NOBODY) {
         core->voted_for = request->from;
         core->voted_name = request->from_name;
