@@ -40,7 +40,7 @@ int node_boot_id(struct leat_uuid *ret_boot)
     return LEAT_OK;
 }
 
-/* Two threads use these places. A creation that is under way at the stop keeps its log. */
+/* Two threads use these places. A log that is made, or under way, stays until the stop. */
 static _Atomic(struct node_log *) unfinished[LOGS + 1];
 
 static bool unfinished_replace(struct node_log *old, struct node_log *new)
@@ -99,10 +99,8 @@ static bool worker_turn(const struct node_catalogue *catalogue)
     command->error = LEAT_OK;
     if (creates && !can_be_made(command->log_id))
         command->error = LEAT_ENOSPACE;
-    else if (creates) {
-        log_free(command->log);
-        makes = true;
-    }
+    else
+        makes = creates;
     atomic_store_explicit(&command->done, true, memory_order_release);
     return makes;
 }
