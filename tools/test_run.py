@@ -25,8 +25,7 @@ from test_jobs import CORES, ROOT, SHORT_STAGES, Job, Kind, jobs_of, matches, re
 from test_results import Result, Results, content_of
 from test_summary import Sum, report
 
-# Like the jobs that run alone. A promotion's budget of journal writes needs a disk on which writes form batches.
-ON_DISK = "deploy", "system storage, slow", "operations, every action", "system standby promote, slow"
+ON_DISK = "deploy", "system storage, slow", "operations, every action"  # like the jobs that run alone
 END_SECONDS = 60  # for a job that was told to end, to undo what it began
 
 

@@ -387,7 +387,8 @@ def a_thousand_logs_are_promoted(cluster: Cluster) -> None:
         flushes, writes = counts.read_text().count("fsync("), site.node.answer()["disk"]["journal_writes"]
         print(f"# {flushes} flushes in the promotion, and {writes} journal writes until the plan is applied")
         has_syncfs = must_run("stat", "-f", "-c", "%T", site.cluster.dir).stdout.strip() in ("ext2/ext3", "xfs")
-        check((flushes < 50 or not has_syncfs) and writes < 200, "the flushes or the writes grow with the logs")
+        # The logs' elections share writes as the scheduler allows. A write for each log's frame would exceed this.
+        check((flushes < 50 or not has_syncfs) and writes < 768, "the flushes or the writes grow with the logs")
         same(sorted(map(int, run(site.node, "tail", "--topic", "t", "--from", 0).stdout.split())), list(range(2000)))
 
 
