@@ -60,12 +60,6 @@ static int await_reply(struct leat_client *client, enum leat_control_kind kind,
         client_hang_up(client, rc, now_ns);
     if (is_refused)
         memcpy(client->refusal, reply->brief, sizeof(client->refusal));
-    /* The node has all its clients. One that was attached before keeps trying. */
-    if (is_refused && rc == LEAT_ECLOSED && kind == LEAT_CONTROL_ATTACH &&
-        client->attach_count == 0) {
-        client->state = CLIENT_FAILED;
-        client->error = LEAT_EQUOTA;
-    }
     return rc;
 }
 

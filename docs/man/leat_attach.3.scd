@@ -102,8 +102,10 @@ LEAT_EVERSION
 	The library and the node use different protocol versions.
 
 LEAT_EQUOTA, LEAT_EAGAIN, LEAT_EDEADLINE
-	This user's quota was exhausted, or the node was busy, until the attach timed out. LEAT_EQUOTA
-	comes at once if the node has its limit of 256 clients.
+	This user's quota was exhausted, or the node was busy, until the attach timed out.
+
+LEAT_ECLOSED
+	The node had no room for another client until then. The explanation names the limit.
 
 LEAT_EINVAL, LEAT_ENOMEM, LEAT_ESYSTEM
 	An option is invalid, memory ran out, or a system call failed.

@@ -6,12 +6,13 @@ import resource
 import struct
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import folders  # noqa: F401
 from cluster import BUILD, LEAT, Options, check, leat, library, run_tests, wait_for
 
 KIB, MIB = 1 << 10, 1 << 20
-EINVAL, ETOOBIG, EQUOTA = -1, -3, -38
+EINVAL, ETOOBIG, ECLOSED = -1, -3, -13
 SMALL = {"segment": "1MiB", "arena": "2MiB", "window": "512KiB", "largest_entry": "64KiB"}
 
 
@@ -206,22 +207,27 @@ def a_full_node(cluster):
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     why = ctypes.create_string_buffer(256)
 
-    def attach():
-        """It would wait for an hour, if the refusal did not come at once."""
-        options, client = Options(node.socket.encode(), 64 * KIB, 64, 3600 * 10 ** 9), ctypes.c_void_p()
+    def attach(seconds=60):
+        options, client = Options(node.socket.encode(), 64 * KIB, 64, seconds * 10 ** 9), ctypes.c_void_p()
         options.reserved[:2] = ctypes.addressof(why), len(why)
         if (rc := native.leat_attach(ctypes.byref(options), ctypes.byref(client))) == 0:
             clients.append(client)
         return rc
+
+    def refusals():
+        return node.answer()["control"]["refused_full"]
     leat(node, "service", "create", "s", "--segment", "4MiB")
-    check([attach() for _ in range(257)] == [0] * 256 + [EQUOTA], f"{len(clients)} clients have attached")
+    check([attach() for _ in range(256)] + [attach(2)] == [0] * 256 + [ECLOSED], f"{len(clients)} have attached")
     check(b"limit of 256 clients" in why.value, f"the reason: {why.value}")
     leat(node, "status")
-    for words in ["health"], ["service", "call", "s", "a"]:
-        done = leat(node, *words, code=1)
+    for code, *words in (1, "health"), (3, "append"), (1, "service", "call", "s", "a", "--timeout", "2"):
+        done = leat(node, *words, code=code)
         check(b"limit of 256 clients" in done.stdout + done.stderr, f"{words}: {done}")
-    native.leat_detach(clients.pop())
-    check(attach() == 0, f"the free place is refused: {why.value}")
+    with ThreadPoolExecutor() as pool:
+        before, waiting = refusals(), pool.submit(attach)
+        wait_for(lambda: refusals() > before, "the node to refuse the next client")
+        native.leat_detach(clients.pop())
+        check(waiting.result() == 0, f"it did not wait for the free place: {why.value}")
     for client in clients:
         native.leat_detach(client)
 

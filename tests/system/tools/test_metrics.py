@@ -149,6 +149,7 @@ def clients_hold_every_connection(cluster):
                 client = ctypes.c_void_p()
                 check(lib.leat_attach(ctypes.byref(options), ctypes.byref(client)) == 0, f"client {len(clients)}")
                 clients.append(client)
+            options = Options(node.socket.encode(), 64 << 10, 64, 10 ** 9)
             check(lib.leat_attach(ctypes.byref(options), ctypes.byref(ctypes.c_void_p())) != 0, "the node is full")
             check([get(host, path)[0] for path in ("/metrics", "/health")] == [200, 200], "metrics and health")
             while select.select([manager], [], [], 0)[0]:

@@ -70,6 +70,9 @@ int cli_fail_look(const struct cli_common *common, int error)
     if (error == LEAT_EDEADLINE && cli_about_log >= 0 &&
         cli_disk_problem(common, (uint32_t)cli_about_log, text))
         return cli_fail(CLI_UNREACHABLE, error, "%s: %s", common->name, text);
+    if (error == LEAT_ECLOSED && cli_attach_refusal[0] != 0 &&
+        strcmp(cli_attach_refusal, leat_error_text(error)) != 0) /* the node gave a reason */
+        return cli_fail(CLI_UNREACHABLE, error, "%s: %s", common->name, cli_attach_refusal);
     if (error == LEAT_EDEADLINE || error == LEAT_ECLOSED)
         return cli_fail(CLI_UNREACHABLE, error, "%s: the node at %s did not answer in time",
                         common->name, cli_socket_path(common));
