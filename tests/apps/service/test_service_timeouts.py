@@ -20,6 +20,8 @@ COMMANDS = [
     "topic compact compacted", "node wait", "node wait 2", "node drain 1", "node remove 3", "verify --transactions",
     "service create new", "service call s total", "service query s total", "service sessions s", "service snapshot s",
     "service discard s 1", "service skip s 1", "service upgrade s 2", "service resume s", "service close s 1"]
+# The node tries to catch up before it denies a name.
+UNKNOWN_NAMES = ["append --log missing", "txn --if-offset missing=0", "fence missing 2", "log move missing --to 1"]
 
 
 def start_calls(node, *words):
@@ -79,7 +81,7 @@ def without_a_majority(cluster):
     for other in cluster.nodes[1:]:
         other.kill()
     until(lambda: not any(log["leader"] for log in node.answer()["logs"]), "every log to lose its leader")
-    judge(timed_calls(calls) + [timed_command(node, command) for command in COMMANDS])
+    judge(timed_calls(calls) + [timed_command(node, command) for command in COMMANDS + UNKNOWN_NAMES])
 
 
 def with_a_silent_node(cluster):

@@ -151,6 +151,8 @@ bool cli_asks_for(const char *option, const char *other, int count, char **argum
 /* Refuses the operands after the first `most`. `expected` describes those that are allowed. */
 int cli_operands_at_most(const struct cli_common *common, int most, const char *expected);
 
+/* Lets the node's catalogue catch up, within --timeout. Returns whether it has. */
+bool cli_logs_sync(const struct cli_common *common);
 /* A log by number or name; asks the node for a name. CLI_OK or an exit code after its line. */
 int cli_log(const struct cli_common *common, const char *text, uint32_t *ret_log);
 /* The log that --log or the only operand names. */

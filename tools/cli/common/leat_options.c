@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/text/suggest.h"
+#include "client/deadline.h"
 #include "topic/leat_topic.h"
 #include "node/config.h"
 
@@ -108,6 +109,12 @@ const char *cli_log_suggestion(const struct cli_common *common, const char *name
     return text;
 }
 
+bool cli_logs_sync(const struct cli_common *common)
+{
+    CLIENT_KEEP_DEADLINE(cli_deadline_ns(common));
+    return leat_logs_sync(common->socket) == LEAT_OK;
+}
+
 int cli_log(const struct cli_common *common, const char *text, uint32_t *ret_log)
 {
     uint64_t number;
@@ -121,7 +128,7 @@ int cli_log(const struct cli_common *common, const char *text, uint32_t *ret_log
         return cli_usage(common, "'%s' is too long for a log name, expected at most %u bytes", text,
                          LEAT_LOG_NAME_BYTES - 1);
     int rc = leat_log_find(common->socket, text, &entry);
-    if (rc == LEAT_ENOLOG && leat_logs_sync(common->socket) == LEAT_OK) /* this node may lag */
+    if (rc == LEAT_ENOLOG && cli_logs_sync(common)) /* this node may lag */
         rc = leat_log_find(common->socket, text, &entry);
     if (rc == LEAT_ENOLOG && cli_is_topic(common, text))
         return cli_fail(CLI_FAILED, rc,

@@ -122,7 +122,7 @@ static const struct leat_log_entry *catalogue_find(const struct txn_job *job, co
 static struct txn_log *log_find(struct txn_job *job, const char *where, const char *name)
 {
     const struct leat_log_entry *entry = catalogue_find(job, name);
-    if (!entry && leat_logs_sync(job->common->socket) == LEAT_OK && catalogue_read(job) == LEAT_OK)
+    if (!entry && cli_logs_sync(job->common) && catalogue_read(job) == LEAT_OK)
         entry = catalogue_find(job, name); /* this node may have lagged */
     for (unsigned i = 0; entry && i < job->log_count; i++) {
         if (job->logs[i].entry.log == entry->log)
