@@ -25,7 +25,7 @@ fi
 build=${LEAT_COMPARE_BUILD:-build-compare}
 rounds=(--rounds 3 --seconds 2 --warm 0.5)
 failed=()
-headline=' paired paired-again agreement partitions echo sessions '
+headline=' latency paired paired-again agreement partitions echo sessions '
 engine_only=' paired paired-again agreement partitions bypass streams loss network others failover failover-rack
   transactions many cache rack cipher backup cut '
 

@@ -24,7 +24,7 @@ STAND_IN = """echo "$name" >>{root}/build/ran
 BENCHMARKS = ("compare.sh", "compare/agree.py", "network.py", "sql_load.py", "bindings.py", "rack.py", "backup.py",
               "cut.py")
 SETS = set(re.findall(r"^measure (\S+)", (ROOT / "bench/publish.sh").read_text(encoding="utf-8"), re.M))
-HEADLINE = {"paired", "paired-again", "agreement", "partitions", "echo", "sessions"}
+HEADLINE = {"latency", "paired", "paired-again", "agreement", "partitions", "echo", "sessions"}
 PAGE = "docs/reference/performance.md"
 
 
