@@ -22,7 +22,7 @@ STAND_IN = """echo "$name" >>{root}/build/ran
 ! grep -qsxF "$name" {root}/build/wait || exec sleep 600
 ! grep -qsxF "$name" {root}/build/fail"""
 BENCHMARKS = ("compare.sh", "compare/agree.py", "network.py", "sql_load.py", "bindings.py", "rack.py", "backup.py",
-              "cut.py")
+              "cut.py", "compare/standby.py")
 SETS = set(re.findall(r"^measure (\S+)", (ROOT / "bench/publish.sh").read_text(encoding="utf-8"), re.M))
 HEADLINE = {"latency", "paired", "paired-again", "agreement", "partitions", "echo", "sessions"}
 PAGE = "docs/reference/performance.md"
