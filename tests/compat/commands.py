@@ -27,6 +27,10 @@ SERVICE_LINES = [
     "leat service query tally total --timeout 60 --json", "leat service query tally --raw < echo a",
     "leat service query tally nonsense --json", "leat service events tally --from start --follow --count 2 --json",
     "leat service events tally --from end -f --count 0",
+    "leat service events tally --bookmark $DIR/events.place --count 1 --json",
+    "leat service history tally --from start --match 'add 5' --follow --count 1 --json",
+    "leat service history tally --to 999 --user 54321 --session 1 --rejected --last 1 --json",
+    "leat service history tally -n 1",
     "leat service call tally 'add 2' --gateways $GATEWAY --timeout 60 --json",
     "leat service query tally total --gateways $GATEWAY --timeout 60 --json",
     r"leat service call tally a --gateways $GATEWAY --user nobody --password-file /dev/stdin --json < wrong\n",
@@ -42,11 +46,30 @@ SERVICE_LINES = [
     "leat service skip tally 999 --command --json",
     "leat service resume tally --accept-loss --json", "leat service replay tally --json -- $TALLY tally 2",
     "leat service replay tally --from-snapshot 999 --json -- $TALLY tally 2",
+    "leat service replay tally --history --from start --to 999 --match 'add 5' --count 1 --json -- $TALLY tally 2",
+    "leat service replay tally --history --user 54321 --session 1 --rejected -n 1 --json -- $TALLY tally 2",
     "leat backup $DIR/tally --service tally --max-pause 2s --json",
     "leat service replay tally --backup $DIR/missing --json -- $TALLY tally 2", "leat service rm tally --yes --json",
     "leat restore $DIR/tally --service tally --run 1 --arena 16MiB --json", "leat service rm tally --yes",
     "leat service create former --replicas 1 --segment 4MiB --format 1 --json",
     "leat service upgrade former --format 2 --timeout 60 --json", "leat service rm former --yes",
+]
+# A server and a follower would run until they are stopped, so these get an address that is in use.
+STANDBY_LINES = [
+    "leat cluster up --dir $DIR/site --nodes 1 --net udp --standby --timeout 60 --json",
+    "leat cluster status --dir $DIR/site --json",
+    "leat standby serve --config $DIR/site/node1.yaml --allow 101:1,102 --listen $GATEWAY --pause 10ms --max-pause 1s"
+    " --metrics $GATEWAY --json",
+    "leat standby follow --config $DIR/site/node101.yaml --from $GATEWAY --dir $DIR/second --interval 1s"
+    " --listen $GATEWAY --allow 102 --metrics $GATEWAY --json",
+    "leat standby status --config $DIR/site/node101.yaml --wait --timeout 50 --json",
+    "leat standby status --config $DIR/site/node101.yaml --dir $DIR/missing --json",
+    "leat top --config $DIR/site/node1.yaml --standby $GATEWAY --interval 0.1 --json",
+    "leat standby promote --config $DIR/site/node101.yaml --drill $DIR/drill --json",
+    "leat standby promote --config $DIR/site/node101.yaml --main-is-off --dir $DIR/missing --json",
+    "leat cluster down --dir $DIR/site --json",
+    "leat standby promote --config $DIR/site/node101.yaml --main-is-off --json",
+    "leat recover --config $DIR/site/node101.yaml --lost 1 --yes --json", "leat cluster down --dir $DIR/site --purge",
 ]
 # The command lines that make_release.py records. Together they have every flag. The input follows
 # " < ", with Python's escapes. $CONFIG, $SOCKET and $DATA are node 1's. $PEER is node 2's data directory,
@@ -79,6 +102,7 @@ LINES = [
     "leat tail --log orders --lines --from 7 --ack replicated", "leat tail --log orders --from end",
     "leat tail --log orders --length-prefix --from time:2000-01-01T00:00:00Z --count 2 --follow",
     "leat tail --log orders --from time:-24h --count 1",
+    "leat tail orders --bookmark $DIR/place --count 2", "leat tail orders --bookmark $DIR/place --count 1 --json",
     "leat status", "leat status --json", "leat status --log 1 --json", "leat status --watch 0.1 --log 99 --json",
     "leat session ls --log default --json", "leat counters --json --all", "leat counters",
     "leat log trim orders --position 0 --json", "leat log trim --log orders --offset 1 --json",
@@ -141,6 +165,7 @@ LINES = [
     "leat cluster up --dir $DIR/local --nodes 1 --net udp --grpc --grpc-port 0 --timeout 60 --json",
     "leat cluster status --dir $DIR/local --json",
     *(re.sub("^leat ", "leat --config $DIR/local/node1.yaml ", line) for line in SERVICE_LINES),
+    *STANDBY_LINES,
     "leat cluster stop 1 --dir $DIR/local --json", "leat cluster start 1 --dir $DIR/local --timeout 60 --json",
     "leat cluster add --rack r2 --dir $DIR/local --timeout 60 --json",
     "leat --config $DIR/local/node1.yaml node prefer --rack r2 --json",
@@ -153,6 +178,7 @@ LINES = [
     " --kv-port 16379 --kafka --kafka-port 19092 --feature-level 6 --json",
     "leat cluster down --dir $DIR/later --purge",
     STOP,
+    "leat health --strict --json",  # on running nodes, its exit code would depend on the host's load
     "leat status --json", "leat format --config $CONFIG --json",
     "leat format --config $CONFIG.new --feature-level 5 --json",
     "leat inspect $DATA --identity --logs --votes --journal --segments --frames --json", "leat inspect $DATA",

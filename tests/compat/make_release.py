@@ -28,8 +28,10 @@ import binding  # noqa: E402
 import commands  # noqa: E402
 import gateway_data  # noqa: E402
 import service_data  # noqa: E402
+import standby_data  # noqa: E402
 from fixtures import HERE, digest, leat, pack, read_log, records, run, set_boot_id  # noqa: E402
-from cluster import BUILD, LEAT, Cluster, check, wait_for  # noqa: E402
+from cluster import BUILD, LEAT, Cluster, check, must_run, wait_for  # noqa: E402
+from members import settings  # noqa: E402
 
 MIB = 1 << 20
 TALLY = os.path.join(BUILD, "tests/apps/service/tally")
@@ -159,6 +161,14 @@ def record_services(release):
         write_json(release / "services.json", {"cluster": cluster.uuid, "interfaces": sorted(interfaces)})
 
 
+def record_standby(release):
+    with closing(Cluster(**settings(1))) as cluster:
+        interfaces = standby_data.write(cluster)
+        must_run("tar", "-cJf", release / "standby.tar.xz", "-C", cluster.dir, standby_data.DIRECTORY,
+                 standby_data.BOOKMARK)
+        write_json(release / "standby.json", {"cluster": cluster.uuid, "interfaces": sorted(interfaces)})
+
+
 def main():
     release, source = HERE / sys.argv[1], Path(sys.argv[2]).resolve()
     shutil.copytree(source / "include", release / "include", dirs_exist_ok=True)
@@ -179,6 +189,7 @@ def main():
         record_data(release, preload)
     record_gateways(release)
     record_services(release)
+    record_standby(release)
     record_commands(release)
     (release / "bindings").mkdir(exist_ok=True)
     for language in binding.LANGUAGES:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Each release's programs, command lines and configuration files still work."""
+"""Each release's programs, command lines, configuration files and standby still work."""
 import json
 import os
 import subprocess
@@ -8,8 +8,10 @@ from functools import partial
 from pathlib import Path
 
 import commands
+import standby_data
 from fixtures import RELEASES, run
 from cluster import BUILD, LEATD, PATIENCE, check, run_tests
+from members import settings
 
 ONE = {"count": 1, **commands.SETTINGS}
 SHOWN = {}  # releases with the same command lines share one run of them
@@ -54,7 +56,25 @@ def configurations_work(release, cluster):
     check(run("tail", "--config", node.config).stdout == b"hello\n", "no record")
 
 
-sys.exit(run_tests([test for release in RELEASES for test in (
+def standby_manifest(release):
+    return json.loads((release / "standby.json").read_text(encoding="utf-8"))
+
+
+def standby_becomes_a_node(release, cluster):
+    cluster.uuid = standby_manifest(release)["cluster"]
+    standby_data.check_drill(cluster, release / "standby.tar.xz")
+
+
+def standby_keeps_its_metrics(release, cluster):
+    missing = set(standby_manifest(release)["interfaces"]) - standby_data.write(cluster)
+    check(not missing, f"metrics that are gone: {sorted(missing)}")
+
+
+STANDBYS = [test for release in RELEASES if (release / "standby.json").exists() for test in (
+    (f"the standby of {release.name} becomes a node", partial(standby_becomes_a_node, release), settings(0)),
+    (f"the standby's metrics of {release.name} are kept", partial(standby_keeps_its_metrics, release), settings(1)))]
+
+sys.exit(run_tests(STANDBYS + [test for release in RELEASES for test in (
     (f"a program built for {release.name} runs", partial(program_runs, release, False), ONE),
     (f"a program built for {release.name} runs at the highest level", partial(program_runs, release, True), ONE),
     (f"the command lines of {release.name} work", partial(commands_work, release), commands.SETTINGS),
