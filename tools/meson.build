@@ -21,7 +21,7 @@ leat = executable('leat', 'cli/leat.c', standby_sources, standby_promote_sources
   'cli/common/request_errors.c', 'cli/common/requests.c', 'cli/common/founding_level.c',
   'cli/records/append_message.c', 'cli/records/append_report.c', 'cli/records/leat_append.c',
   'cli/records/leat_tail.c', 'cli/records/leat_tail_start.c', 'cli/records/tail_output.c', 'cli/records/tail_topic.c',
-  'cli/records/tail_bookmarks.c', 'cli/records/tail_contact.c',
+  'cli/records/tail_bookmarks.c', 'cli/records/tail_contact.c', 'cli/records/tail_end.c',
   'cli/records/verdicts.c',
   'cli/txn/leat_txn.c', 'cli/txn/txn_decisions.c', 'cli/txn/txn_list.c', 'cli/txn/txn_verify.c',
   'cli/log/leat_allow.c', 'cli/log/leat_label.c', 'cli/log/leat_log.c', 'cli/log/leat_look.c', 'cli/log/leat_move.c',

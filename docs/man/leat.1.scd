@@ -169,9 +169,14 @@ lease ends. The exit code is that of _COMMAND_, or 75 if the lock was not acquir
 
 *tail* [_LOG_]
 
-Prints the records that the local node knows to be committed. Without *-n* or *--from* it starts at
-the oldest record, also with *-f*. A node that has just started may not know of any record yet. On a
-node without a replica, *tail* reads older segments from a replica.
+Prints the committed records. Without *-n* or *--from* it starts at the oldest record, also with
+*-f*. On a node without a replica, *tail* reads older segments from a replica.
+
+Before it stops at the end of a log, or starts from there, it asks the leader where that is. So it
+prints every record that was acknowledged before it began. It waits for a local copy that is behind.
+If that stands still for 10 s, *tail* prints what the copy has, and without *-f* exits with 1. If no
+leader answers within a second, as without a majority, and the copy is not known to be behind,
+*tail* prints what the copy has, warns that newer records may be missing, and exits with 0.
 
 *-n* _N_, *--last* _N_
 	Prints the last _N_ records, or all if the log holds fewer. *-n +*_N_ starts at record _N_,

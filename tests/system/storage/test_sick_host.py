@@ -96,6 +96,38 @@ def leaders_disk_hangs_late_in_a_segment(cluster):
         disk_of[three].thaw()
 
 
+def first_reader_reaches_the_end(cluster):
+    """Each reader is its log's first client on the host, so no tail cache stands in before it."""
+    one, two, three = cluster.nodes
+    with disks(cluster, [three], 100) as disk_of:
+        cluster.start()
+        logs = {name: create(one, name) for name in ("all", "last", "end", "local")}
+        for name in "all", "last", "group":
+            run(one, "topic", "create", f"t{name}", "--partitions", 1, "--segment", "1MiB", "--arena", "2MiB")
+            logs[f"t{name}"] = placement(one, f"t{name}.0")["id"]
+        for log in logs.values():
+            lead(one, log)
+        run(one, "tail", "--topic", "tgroup", "--group", "g")
+        run(one, "append", "--log", "local", data=b"local\n")
+        check(run(three, "tail", "local").stdout == b"local\n", "a record that another node has just acknowledged")
+        healthy(one)
+        disk_of[three].freeze()
+        data = lines("during", 5 * MIB // LINE, LINE - 1)
+        for name in logs.keys() - {"local"}:
+            run(one, "append", "--quiet", "--topic" if name[0] == "t" else "--log", name, "--timeout", "60s", data=data)
+            check(three.now(logs[name])["next_offset"] < len(data) // LINE, f"the replica of {name} is not behind")
+        for words, expected in ((["all"], data), (["last", "-n", 1], data[-LINE:]), (["end", "--from", "end"], b""),
+                                (["--topic", "tall"], data), (["--topic", "tlast", "-n", 1], data[-LINE:]),
+                                (["--topic", "tgroup", "--group", "g"], data)):
+            shown = run(three, "tail", *words)
+            check(shown.stdout == expected, f"tail {words}: {len(shown.stdout) // LINE} records, {shown.stderr}")
+        one.kill()
+        two.kill()
+        shown = run(three, "tail", "local")
+        check(shown.stdout == b"local\n" and b"may be missing" in shown.stderr, f"without a majority: {shown}")
+        disk_of[three].thaw()
+
+
 def full_disk_restarts(cluster):
     one, _, three = cluster.nodes
     with disks(cluster, [three], 64) as disk_of:
@@ -231,6 +263,7 @@ def readers_say_what_they_miss(cluster):
 TESTS = [
     ("a host goes on while the disk of its leader hangs", leaders_disk_hangs, settings()),
     ("a host goes on if its leader's disk stops late in a segment", leaders_disk_hangs_late_in_a_segment, settings()),
+    ("the first reader on a host whose disk hangs reaches the end", first_reader_reaches_the_end, settings()),
     ("a host goes on with a full disk, also after a restart", full_disk_restarts, settings()),
     ("a host uses a log that is created while its disk hangs", created_on_hung_disk, settings()),
     ("a host uses a log that is created while its disk is full", created_on_full_disk, settings()),

@@ -82,12 +82,15 @@ def one_disk_is_full(cluster):
 
         def reads():
             has = three.now(1)["next_offset"]
-            check(3000 <= has < 11000 and offsets(three, 1) == list(range(has)), f"the {has} records of node 3")
+            check(3000 <= has < 11000 and offsets(three, 1, "--count", has) == list(range(has)),
+                  f"the {has} records of node 3")
             for first in range(0, has, 499):
-                check(offsets(three, 1, "--from", first)[:1] == [first], f"a seek to offset {first}")
-            check(offsets(three, 1, "-n", 1) == [has - 1], "the last record")
+                check(offsets(three, 1, "--from", first, "--count", 1) == [first], f"a seek to offset {first}")
+            last, error = map(json.loads, run(three, "tail", 1, "-n", 1, "--json", code=1).stdout.splitlines())
+            check(last["offset"] == has - 1 and "disk of node 3 is full" in error["text"], f"the last record: {error}")
         reads()
-        check(b"disk of node 3 is full" in run(three, "tail", 1, "-n", 1).stderr, "a warning of missing records")
+        shown = run(three, "tail", 1, code=1)
+        check(shown.stdout and b"were not printed" in shown.stderr, f"a reader that stops short: {shown.stderr}")
         refused(one, "node", "remove", 2, saying=["lose its quorum", "disk is full"])
         refused(one, "log", "move", 1, "--to", "2,3", saying=["quorum", "disk is full"])
         three.restart(clean=False)

@@ -11,6 +11,7 @@
 #include "base/system/now.h"
 #include "leat/owner.h"
 #include "records/tail_bookmarks.h"
+#include "records/tail_end.h"
 #include "records/verdicts.h"
 
 static const char help[] =
@@ -18,6 +19,7 @@ static const char help[] =
     "\n"
     "Prints the committed records of LOG [1]. Without -n or --from it prints all of them.\n"
     "If the node is unavailable, it waits for 10 s, or with --follow indefinitely.\n"
+    "It also waits for a copy that is behind, and exits with 1 if that stands still for 10 s.\n"
     "\n"
     "  -n, --last N     the last N records; +N starts at the Nth oldest record\n"
     "  -f, --follow     keep waiting for new records\n"
@@ -55,15 +57,14 @@ static const char help[] =
     "  leat tail --topic orders --consumer billing -f\n"
     "  leat tail --topic orders --group shipping -f\n";
 
-#define AWAY_NS 10000000000u /* for a node that is started again */
-
 struct tail_run {
     struct leat_client *client;
     uint32_t log;
     struct cli_start start;
     uint64_t end_offset; /* -n stops here, unless it follows */
     uint64_t count, printed;
-    bool follow, reached_end;
+    bool follow, reached_end, has_asked_end;
+    struct tail_end end;
     enum leat_ack level;
     const struct cli_tail_topic *options;
     bool torn; /* what was printed is not what the log is: some is missing, or was taken back */
@@ -80,7 +81,7 @@ static int tail_away(struct tail_run *run, const struct leat_reader *reader)
     fflush(stdout);
     if (run->away_ns == 0)
         run->away_ns = now;
-    if (run->follow || now - run->away_ns < AWAY_NS)
+    if (run->follow || now - run->away_ns < TAIL_PATIENCE_NS)
         return CLI_OK;
     if (tail_bookmarks_explain_wait(&run->bookmarks, run->client) != CLI_OK)
         return CLI_FAILED;
@@ -147,12 +148,20 @@ static int tail_edge(const struct cli_common *common, struct tail_run *run, enum
     return cli_fail_look(common, rc);
 }
 
+static void tail_ask_end(const struct cli_common *common, struct tail_run *run)
+{
+    run->has_asked_end = true;
+    tail_end_await(common, run->client, run->log, run->level, &run->end);
+}
+
 /* Called when the reader first reaches the end. Says why records may be missing from the output. */
 static void tail_explain_end(const struct cli_common *common, struct tail_run *run)
 {
     char text[CLI_QUORUM_BYTES];
     struct leat_log_info info;
     struct leat_reader *reader;
+    if (run->end.is_short && !run->follow)
+        return;
     if ((leat_log_info(run->client, run->log, &info) == LEAT_OK && info.leader_node == 0 &&
          cli_quorum_problem(common, run->log, text)) ||
         cli_disk_stops_reads(common, run->log, text))
@@ -187,6 +196,10 @@ static int tail_error(const struct cli_common *common, struct tail_run *run,
     run->away_ns = 0;
     if (rc == LEAT_EDEADLINE || rc == LEAT_EAGAIN) {
         fflush(stdout);
+        if (!run->follow && !run->has_asked_end) {
+            tail_ask_end(common, run);
+            return CLI_OK;
+        }
         if (!run->reached_end)
             tail_explain_end(common, run);
         run->reached_end = true;
@@ -257,6 +270,8 @@ static int tail_place(const struct cli_common *common, struct tail_run *run,
     };
     uint64_t edge = 0, value = run->start.value;
     int exit_code = CLI_OK;
+    if (run->start.kind == CLI_START_LAST || run->start.kind == CLI_START_END)
+        tail_ask_end(common, run);
     if (run->start.kind == CLI_START_LAST) {
         exit_code = tail_edge(common, run, LEAT_FROM_END, &edge);
         value = exit_code == CLI_OK ? cli_last_records(run->client, run->log, edge, value) : 0;
@@ -293,6 +308,8 @@ static int tail_read(const struct cli_common *common, struct tail_run *run)
         cli_warn_if_undecided(common, reader, run->log);
     int stored = tail_bookmarks_store(&run->bookmarks, reader, NULL, true);
     leat_reader_close(reader);
+    if (!run->follow && tail_end_check(common, &run->end) != CLI_OK && exit_code == CLI_OK)
+        exit_code = CLI_FAILED;
     return exit_code != CLI_OK ? exit_code : stored;
 }
 

@@ -10,9 +10,10 @@
 
 #include "dataplane/clock.h"
 #include "records/tail_bookmarks.h"
+#include "records/tail_end.h"
 #include "records/verdicts.h"
 
-#define TIMEOUT_NS (10 * CLI_SECOND_NS)
+#define TIMEOUT_NS TAIL_PATIENCE_NS
 #define COMMIT_NS  CLI_SECOND_NS /* between two commits of a consumer */
 #define WAIT_NS    (CLI_SECOND_NS / 10)
 
@@ -32,6 +33,8 @@ struct tail {
     uint64_t away_ns;   /* since when the node has not given what there is; 0: it does */
     uint64_t waited_ns; /* when it last said that it waits for a segment */
     bool has_gap;       /* records are missing from the output, or were taken back */
+    bool has_asked_ends;
+    struct tail_end end;
     struct tail_bookmarks bookmarks;
 };
 
@@ -152,6 +155,18 @@ static void warn_if_beyond_end(const struct tail *tail)
     }
 }
 
+/* A member of a group asks only about its own partitions. */
+static void ask_ends(struct tail *tail)
+{
+    tail->has_asked_ends = true;
+    (void)fflush(stdout);
+    for (uint32_t i = 0; i < leat_topic_partitions(tail->topic) && !cli_interrupted; i++) {
+        if (!tail->group || leat_group_reader_of(tail->group, i))
+            tail_end_await(tail->common, tail->client, leat_topic_log(tail->topic, i),
+                           tail->options->level, &tail->end);
+    }
+}
+
 static int reader_open(struct tail *tail)
 {
     const struct cli_start *start = &tail->options->start;
@@ -167,6 +182,8 @@ static int reader_open(struct tail *tail)
     if (tail->options->consumer)
         return consumer_open(tail, from);
     const struct tail_bookmarks *saved = &tail->bookmarks;
+    if (saved->count == 0 && start->kind == CLI_START_END)
+        ask_ends(tail);
     int rc = saved->count > 0
                  ? leat_topic_reader_open_at(tail->topic, saved->all, saved->count, &tail->reader)
                  : leat_topic_reader_open(tail->topic, from, start->value, tail->options->level,
@@ -417,6 +434,11 @@ static int read_all(struct tail *tail)
         if (tail_bookmarks_store(&tail->bookmarks, NULL, tail->reader, false) != CLI_OK)
             return CLI_FAILED;
         int exit_code = read_one(tail, &is_done);
+        if (exit_code == CLI_OK && is_done && !tail->has_asked_ends && !tail->has_ends) {
+            exit_code = tail->group ? commit(tail, true) : CLI_OK; /* its lease may run out */
+            ask_ends(tail);
+            is_done = false;
+        }
         if (exit_code != CLI_OK)
             return exit_code;
     }
@@ -430,6 +452,8 @@ static int read_all(struct tail *tail)
     else if (is_done)
         warn_of_missing(tail);
     int exit_code = tail->consumer || tail->group ? commit(tail, true) : CLI_OK;
+    if (exit_code == CLI_OK && !tail->options->follow)
+        exit_code = tail_end_check(tail->common, &tail->end);
     return exit_code == CLI_OK && tail->has_gap ? CLI_FAILED : exit_code;
 }
 

@@ -9,6 +9,7 @@
  *   leat_group.c     leat group; topic_lag.c has what it shares with leat consumer
  *   tail_topic.c     leat tail with --topic, --consumer or --group
  *   tail_contact.c   its warning about a node that is hung or cut off
+ *   tail_end.c       its wait for a copy that is behind
  *   tail_output.c    how leat tail prints a record
  *   leat_txn.c       leat txn; txn_list.c has leat txn ls
  *
