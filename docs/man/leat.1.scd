@@ -540,9 +540,11 @@ resumes the wait.
 	a problem. Use that before you stop a node.
 
 	Each element of the array _warnings_ has its name in _warning_, a _text_, and the _nodes_ of its
-	disk or link. _slow-disk_ also has _write_ns_, which is 0 if it is not known. _slow-commits_ has
+	disk or link. _slow-disk_ also has _write_ns_, which is 0 if it is not known, and _stalls_, which
+	is true if its writes stall again and again. _slow-commits_ has
 	the ids of the _logs_, their _log_count_, the _cause_ (disk or link), and _commit_ns_, the longest
-	of their estimated commit times. _brief-link-fault_ has the _problem_ that has ended, and
+	of their estimated commit times. If its _steady_ is false, the cause comes and goes, and commits
+	may take much longer than that. _brief-link-fault_ has the _problem_ that has ended, and
 	_brief-stall_ has _logs_ and _log_count_.
 
 # OPERATING A NODE

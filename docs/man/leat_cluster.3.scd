@@ -76,6 +76,7 @@ node has stopped serving: removed, banned or not_joined. *expelled_text* says so
 	*replicas* and *leaders*, and the *token* of a joining node. *disk_bytes* and *disk_free_bytes* are
 	0 if they are not known. *disk_full*, *disk_stuck* and *unreported* are as in *leat health*.
 	*disk_slow* is its warning slow-disk, and *disk_write_ns* the time of a recent write, or 0.
+	*disk_steady* is true if that time shows the slowness, and *disk_stalls* if writes stall again and again.
 	*known_ns* is the time since the answering node first heard that node after its last start, or 0.
 
 *logs*
@@ -87,6 +88,7 @@ node has stopped serving: removed, banned or not_joined. *expelled_text* says so
 	after an operator's move. The array *behind*, and *stalled*, *blocked* and *crowded*, are as in
 	*leat health*. A log whose commits a bad disk or link delays has the object *slow_commits*, with the
 	lowest estimate *commit_ns*, the largest *cause* (disk or link), and the *nodes* of that disk or link.
+	Its *steady* is false if the cause comes and goes, so that commits may take much longer.
 
 *bad_links*
 	Links between two running nodes that have a fault: the two *nodes*, and *cut*, *slow*, *lossy* and

@@ -97,6 +97,13 @@ static inline bool worker_awaits_memory(const struct node_env *env)
            env->now_ns - env->memory_ns < NODE_MEMORY_NS;
 }
 
+/* For how long a fault is remembered that cannot be seen all the time. */
+static inline uint64_t worker_fault_memory_ns(const struct node_env *env)
+{
+    uint64_t after_ns = env->config->placement.balance_after_ns;
+    return after_ns != 0 ? after_ns : UINT64_C(30000000000);
+}
+
 /* Numbers of questions to leaders rise from here on: above those of all former lives. */
 static inline uint64_t worker_first_request(const struct node_env *env)
 {

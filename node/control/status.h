@@ -98,6 +98,7 @@ struct status_speeds {
         uint32_t node_id;
         uint32_t write_us; /* 0: not known */
         bool is_slow, can_write;
+        bool stalls; /* its writes stall again and again */
     } nodes[LEAT_NODES_MAX];
     struct status_way ways[LEAT_NODES_MAX][LEAT_NODES_MAX]; /* by places in `nodes` */
 };
@@ -107,6 +108,8 @@ struct status_delay {
     uint32_t commit_us;
     uint32_t node_id;
     bool is_disk; /* the largest cause is that node's disk; otherwise its link to the leader */
+    bool
+        is_steady; /* that cause adds its time to every commit; otherwise commits may take longer */
 };
 
 struct node_status_worker {
@@ -230,6 +233,8 @@ uint64_t status_cluster_digest(const struct node_status *status);
 
 /* status_speeds.c: -1 if the node is not up. */
 int status_speeds_place(const struct status_speeds *speeds, uint32_t node_id);
+/* The disk is slow, and `write_us` shows by how much. */
+bool status_speed_is_steady(const struct status_speed *speed);
 /* The worse of both directions, between two places. */
 struct status_way status_speeds_way(const struct status_speeds *speeds, unsigned one,
                                     unsigned other);

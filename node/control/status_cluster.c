@@ -141,8 +141,9 @@ static void view_complete_speeds(struct node_status *status)
     for (struct status_speed *node = speeds->nodes; node < speeds->nodes + speeds->count; node++) {
         struct node_disk disk = view_disk(status, node->node_id);
         node->can_write = disk_is_writable(disk);
-        node->is_slow |= (disk.flags & LEAT_DISK_SLOW) != 0;
-        speeds->has_faults |= node->is_slow;
+        node->is_slow |= (disk.flags & (LEAT_DISK_SLOW | LEAT_DISK_LAGS)) != 0;
+        node->stalls = (disk.flags & LEAT_DISK_STALLS) != 0;
+        speeds->has_faults |= node->is_slow || node->stalls;
     }
 }
 
@@ -165,6 +166,7 @@ static void add_slow_commits(cJSON *object, const struct node_status *status, ui
         return;
     cJSON *slow = cJSON_AddObjectToObject(object, "slow_commits");
     add(slow, "commit_ns", delay.commit_us * UINT64_C(1000));
+    cJSON_AddBoolToObject(slow, "steady", delay.is_steady);
     cJSON_AddStringToObject(slow, "cause", delay.is_disk ? "disk" : "link");
     add_ends(slow, delay.node_id, delay.is_disk ? delay.node_id : leader);
 }
@@ -266,8 +268,11 @@ static void add_disk(cJSON *object, struct node_disk disk)
 static void add_disk_speed(cJSON *object, const struct status_speeds *speeds, uint32_t node_id)
 {
     int place = status_speeds_place(speeds, node_id);
-    cJSON_AddBoolToObject(object, "disk_slow", place >= 0 && speeds->nodes[place].is_slow);
-    add(object, "disk_write_ns", place >= 0 ? speeds->nodes[place].write_us * UINT64_C(1000) : 0);
+    const struct status_speed speed = place >= 0 ? speeds->nodes[place] : (struct status_speed){0};
+    cJSON_AddBoolToObject(object, "disk_slow", speed.is_slow || speed.stalls);
+    cJSON_AddBoolToObject(object, "disk_stalls", speed.stalls);
+    cJSON_AddBoolToObject(object, "disk_steady", status_speed_is_steady(&speed));
+    add(object, "disk_write_ns", speed.write_us * UINT64_C(1000));
 }
 
 static cJSON *view_node_json(const struct node_status *status, unsigned index,

@@ -435,7 +435,8 @@ char *node_status_json(struct node_status *status)
     cJSON_AddBoolToObject(root, "left_cluster", status->expelled != LEAT_CONFLICT_NONE);
     cJSON_AddBoolToObject(root, "disk_full", (status->disk.flags & LEAT_DISK_FULL) != 0);
     cJSON_AddBoolToObject(root, "disk_stuck", (status->disk.flags & LEAT_DISK_STUCK) != 0);
-    cJSON_AddBoolToObject(root, "disk_slow", (status->disk.flags & LEAT_DISK_SLOW) != 0);
+    cJSON_AddBoolToObject(root, "disk_slow",
+                          (status->disk.flags & (LEAT_DISK_SLOW | LEAT_DISK_SYMPTOMS)) != 0);
     qsort(status->logs, status->log_count, sizeof(status->logs[0]), status_by_id);
     cJSON *logs = cJSON_AddArrayToObject(root, "logs");
     for (uint32_t i = 0; i < status->log_count; i++)

@@ -15,6 +15,7 @@ struct part {
     uint32_t time_us;
     bool is_troubled; /* as in struct leat_estimate */
     bool is_bad;      /* leat health names it */
+    bool is_steady;   /* `time_us` shows all that its fault costs */
 };
 
 struct voters {
@@ -30,6 +31,12 @@ int status_speeds_place(const struct status_speeds *speeds, uint32_t node_id)
             return (int)place;
     }
     return -1;
+}
+
+/* A rating outlasts the writes that caused it. */
+bool status_speed_is_steady(const struct status_speed *speed)
+{
+    return speed->is_slow && !speed->stalls && speed->write_us >= LEAT_TICK_NS_MIN / 1000;
 }
 
 struct status_way status_speeds_way(const struct status_speeds *speeds, unsigned one,
@@ -48,15 +55,18 @@ static void voter_add(struct voters *voters, const struct status_speeds *speeds,
     int place = status_speeds_place(speeds, node_id);
     unsigned at = voters->count++;
     voters->node_ids[at] = node_id;
-    voters->disks[at] = voters->ways[at] = (struct part){LEAT_ESTIMATE_NEVER, true, false};
+    voters->disks[at] = voters->ways[at] =
+        (struct part){.time_us = LEAT_ESTIMATE_NEVER, .is_troubled = true};
     if (place < 0 || !speeds->nodes[place].can_write)
         return;
-    bool is_slow = speeds->nodes[place].is_slow;
+    const struct status_speed *disk = &speeds->nodes[place];
+    bool is_slow = disk->is_slow || disk->stalls;
     struct status_way way = status_speeds_way(speeds, leader, (unsigned)place);
-    voters->disks[at] = (struct part){speeds->nodes[place].write_us, is_slow, is_slow};
+    unsigned faults = way.troubles & (LEAT_TROUBLE_NAMED | LEAT_TROUBLE_WARNED);
+    voters->disks[at] =
+        (struct part){disk->write_us, is_slow, is_slow, status_speed_is_steady(disk)};
     voters->ways[at] =
-        (struct part){way.round_trip_us, way.is_troubled,
-                      (way.troubles & (LEAT_TROUBLE_NAMED | LEAT_TROUBLE_WARNED)) != 0};
+        (struct part){way.round_trip_us, way.is_troubled, faults != 0, faults == LEAT_TROUBLE_LATE};
 }
 
 /* A repaired part would be like the slowest sound one that is faster. */
@@ -112,7 +122,8 @@ bool status_speeds_find_delay(const struct status_speeds *speeds, uint32_t leade
             (cause && !cause_is_larger(part->time_us, cause->time_us, commit.least_us)))
             continue;
         cause = part;
-        *ret = (struct status_delay){commit.least_us, voters.node_ids[i % count], is_disk};
+        *ret = (struct status_delay){commit.least_us, voters.node_ids[i % count], is_disk,
+                                     part->is_steady};
     }
     return cause != NULL;
 }

@@ -178,8 +178,10 @@
     N(LEAT_REPLICA_BEHIND)                                                                         \
     N(LEAT_REPLICA_STALLED)                                                                        \
     N(LEAT_REPLICA_LOCKED) N(LEAT_REPLICA_UNSTORED) N(LEAT_REPLICA_OBJECTS_LOST)
-#define CHOOSERS(N)   N(LEAT_CHOOSER_UNKNOWN) N(LEAT_CHOOSER_PLANNER) N(LEAT_CHOOSER_OPERATOR)
-#define DISK_FLAGS(N) N(LEAT_DISK_FULL) N(LEAT_DISK_STUCK) N(LEAT_DISK_DAMAGED) N(LEAT_DISK_SLOW)
+#define CHOOSERS(N) N(LEAT_CHOOSER_UNKNOWN) N(LEAT_CHOOSER_PLANNER) N(LEAT_CHOOSER_OPERATOR)
+#define DISK_FLAGS(N)                                                                              \
+    N(LEAT_DISK_FULL)                                                                              \
+    N(LEAT_DISK_STUCK) N(LEAT_DISK_DAMAGED) N(LEAT_DISK_SLOW) N(LEAT_DISK_LAGS) N(LEAT_DISK_STALLS)
 #define FORWARD_FLAGS(N)                                                                           \
     N(LEAT_FORWARD_OLDEST)                                                                         \
     N(LEAT_FORWARD_REPLICATED)                                                                     \

@@ -65,6 +65,11 @@ test('node-seal',
     dependencies: [seal_rig_deps, libcrypto_dep, cmocka_dep]),
   protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
 
+test('node-symptoms',
+  executable('test_symptoms', 'test_symptoms.c', include_directories: inc_node_private,
+    dependencies: [node_dep, cmocka_dep]),
+  protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
+
 test('node-routes',
   executable('test_routes', 'test_routes.c', include_directories: inc_node_private,
     dependencies: [node_dep, cmocka_dep]),

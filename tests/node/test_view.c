@@ -471,15 +471,20 @@ static void a_slow_disk_delays_commits_only_if_they_need_it(void **state)
     expect("nodes", 1, "disk_write_ns", "600000000");
     expect("nodes", 2, "disk_slow", "false");
     set_way(0, 400000, 0, false); /* the other follower is at a distant site */
-    expect_delay("{\"commit_ns\":401000000,\"cause\":\"disk\",\"nodes\":[4]}");
+    expect_delay("{\"commit_ns\":401000000,\"steady\":true,\"cause\":\"disk\",\"nodes\":[4]}");
     set_way(0, 0, 0, false);
     viewers[1]->env.disk.flags = LEAT_FITNESS_DISK_SLOW;
     viewers[1]->env.disk.write_us = 300000;
-    expect_delay("{\"commit_ns\":300000000,\"cause\":\"disk\",\"nodes\":[9]}");
+    expect_delay("{\"commit_ns\":300000000,\"steady\":true,\"cause\":\"disk\",\"nodes\":[9]}");
     set_way(0, 200000, LEAT_TROUBLE_LATE, false);
-    expect_delay("{\"commit_ns\":500000000,\"cause\":\"disk\",\"nodes\":[9]}");
+    expect_delay("{\"commit_ns\":500000000,\"steady\":true,\"cause\":\"disk\",\"nodes\":[9]}");
     viewers[1]->env.disk.write_us = 100000;
-    expect_delay("{\"commit_ns\":300000000,\"cause\":\"link\",\"nodes\":[1,9]}");
+    expect_delay("{\"commit_ns\":300000000,\"steady\":true,\"cause\":\"link\",\"nodes\":[1,9]}");
+    expect("nodes", 2, "disk_steady", "true");
+    set_way(0, 0, 0, false);
+    viewers[1]->env.disk.write_us = 4000; /* repaired, but still rated as slow */
+    expect_delay("{\"commit_ns\":4000000,\"steady\":false,\"cause\":\"disk\",\"nodes\":[9]}");
+    expect("nodes", 2, "disk_steady", "false");
 }
 
 static void distance_is_no_cause_and_warnings_are_no_bad_links(void **state)
@@ -500,7 +505,7 @@ static void distance_is_no_cause_and_warnings_are_no_bad_links(void **state)
     set_way(2, 110, 0, false);
     expect_delay(NULL);
     set_way(2, 110, LEAT_TROUBLE_LIMITED, true); /* now every majority has a fault */
-    expect_delay("{\"commit_ns\":1100000,\"cause\":\"link\",\"nodes\":[1,4]}");
+    expect_delay("{\"commit_ns\":1100000,\"steady\":false,\"cause\":\"link\",\"nodes\":[1,4]}");
 }
 
 static void level_1_puts_every_log_on_the_founders(void **state)

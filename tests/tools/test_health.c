@@ -137,24 +137,23 @@ static void logs_with_one_cause_share_a_line(void **state)
     expect_warnings("");
     set(row(0, "nodes", 1), "disk_slow", "true");
     set(row(0, "nodes", 1), "disk_write_ns", "600000000");
+    set(row(0, "nodes", 1), "disk_steady", "true");
     set(views[0], "degraded_links",
         "[{'nodes': [1, 3], 'late': true}, {'nodes': [2, 3], 'flapping': true, 'limited': true}]");
     for (int id = 1; id < 1000; id++)
         set(row(0, "logs", id), "slow_commits",
-            id == 7   ? "{'cause': 'link', 'nodes': [1, 3], 'commit_ns': 50000000}"
-            : id == 9 ? "{'cause': 'disk', 'nodes': [2], 'commit_ns': 650000000}"
-                      : "{'cause': 'disk', 'nodes': [2], 'commit_ns': 600000000}");
+            id == 7   ? "{'cause': 'link', 'nodes': [1, 3], 'steady': true, 'commit_ns': 50000000}"
+            : id == 9 ? "{'cause': 'disk', 'nodes': [2], 'steady': true, 'commit_ns': 650000000}"
+                      : "{'cause': 'disk', 'nodes': [2], 'steady': true, 'commit_ns': 600000000}");
     expect_warnings(
         "slow-disk         warning: node 2: a write takes 600 ms\n"
         "late-link         warning: between nodes 1 and 3: its round trip has grown\n"
         "flapping-link     warning: between nodes 2 and 3: it fails again and again\n"
         "limited-link      warning: between nodes 2 and 3: it loses datagrams under load\n"
-        "slow-commits      warning: log 999, a, and 997 more: 650 ms or more, mostly because of "
-        "the "
-        "disk of node 2\n"
-        "slow-commits      warning: log 7, a: 50.0 ms or more, mostly because of the link between "
-        "nodes "
-        "1 and 3\n");
+        "slow-commits      warning: log 999, a, and 997 more: the slowest takes about 650 ms, "
+        "mostly because of the disk of node 2\n"
+        "slow-commits      warning: log 7, a: a commit takes about 50.0 ms, mostly because of the "
+        "link between nodes 1 and 3\n");
     assert_int_equal(looks, 1);
     for (int is_strict = 0; is_strict < 2; is_strict++) {
         assert_int_equal(health(is_strict ? "--json --strict" : "--json"), is_strict);
@@ -166,6 +165,22 @@ static void logs_with_one_cause_share_a_line(void **state)
         assert_string_equal(cli_json_string(slow, "cause"), "disk");
         cJSON_Delete(report);
     }
+}
+
+static void a_time_that_hides_the_fault_is_not_given(void **state)
+{
+    (void)state;
+    for (int place = 1; place < 3; place++) {
+        set(row(0, "nodes", place), "disk_slow", "true");
+        set(row(0, "nodes", place), "disk_write_ns", "3600000");
+    }
+    set(row(0, "nodes", 2), "disk_stalls", "true");
+    set(row(0, "logs", 7), "slow_commits",
+        "{'cause': 'link', 'nodes': [1, 3], 'steady': false, 'commit_ns': 2400000}");
+    expect_warnings("slow-disk         warning: node 2: its writes were slow a moment ago\n"
+                    "slow-disk         warning: node 3: its writes stall again and again\n"
+                    "slow-commits      warning: log 7, a: commits are held up at times, mostly "
+                    "because of the link between nodes 1 and 3\n");
 }
 
 static void a_good_look_does_not_hide_a_bad_one(void **state)
@@ -221,7 +236,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(logs_with_one_cause_share_a_line),   TEST(a_good_look_does_not_hide_a_bad_one),
         TEST(a_lasting_fault_is_only_a_problem),  TEST(a_start_or_a_new_log_is_waited_out),
-        TEST(another_client_node_is_not_counted),
+        TEST(another_client_node_is_not_counted), TEST(a_time_that_hides_the_fault_is_not_given),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -403,7 +403,11 @@ enum leat_wire_disk_flag {
     LEAT_DISK_STUCK = 2,   /* a write has been in flight for seconds */
     LEAT_DISK_DAMAGED = 4, /* some replica on it is damaged or has diverged */
     LEAT_DISK_SLOW = 8,    /* its writes take much longer than they did, or than another node's */
+    LEAT_DISK_LAGS = 16,   /* they take much longer than another node's, whatever the timers */
+    LEAT_DISK_STALLS = 32, /* they have stalled more than once of late */
 };
+
+#define LEAT_DISK_SYMPTOMS (LEAT_DISK_LAGS | LEAT_DISK_STALLS)
 
 /* A node's disk, from its worker 0 to the other nodes' worker 0. A long list is sent in parts. */
 struct leat_wire_usage {

@@ -44,6 +44,17 @@ static void usage_end_round(struct usage_worker *own)
     own->round_has_damage = false;
 }
 
+static uint32_t usage_symptoms(const struct log_table *logs, struct usage_worker *own)
+{
+    const struct peer_table *peers = logs->peers;
+    uint32_t others_us[LEAT_PORT_PEERS_MAX];
+    for (unsigned i = 0; i < peers->count; i++) {
+        const struct monitor_report *report = monitor_report_of(peers, &peers->all[i]);
+        others_us[i] = report && !peers->all[i].is_client ? report->figures.write_us : 0;
+    }
+    return symptoms_take(&own->symptoms, logs->env, others_us, peers->count);
+}
+
 static void usage_measure(struct log_table *logs)
 {
     struct usage_worker *own = &logs->usage->workers[logs->env->number];
@@ -51,11 +62,12 @@ static void usage_measure(struct log_table *logs)
     logs->env->disk.segment_bytes = own->segment_bytes;
     verdict_renew(logs->env);
     uint32_t verdict = logs->env->disk.flags;
+    uint32_t symptoms = usage_symptoms(logs, own);
     atomic_store_explicit(&own->flags,
                           (verdict & LEAT_FITNESS_DISK_FULL ? LEAT_DISK_FULL : 0U) |
                               (verdict & LEAT_FITNESS_DISK_STUCK ? LEAT_DISK_STUCK : 0U) |
                               (verdict & LEAT_FITNESS_DISK_SLOW ? LEAT_DISK_SLOW : 0U) |
-                              (own->has_damage ? LEAT_DISK_DAMAGED : 0U),
+                              (own->has_damage ? LEAT_DISK_DAMAGED : 0U) | symptoms,
                           memory_order_relaxed);
 }
 
@@ -122,14 +134,15 @@ void usage_tick(struct log_table *logs, bool ends_round)
     if (logs->env->number != 0)
         return;
     usage_gather(logs);
-    const struct leat_wire_usage usage = {
+    struct leat_wire_usage usage = {
         .free_bytes = own->disk.free_bytes,
         .total_bytes = own->disk.is_known ? own->disk.total_bytes : 0,
-        .flags = own->disk.flags,
+        .flags = own->disk.flags & ~(uint32_t)LEAT_DISK_SYMPTOMS,
         .count = (uint16_t)own->count,
     };
     uint32_t crc = leat_crc32c(leat_crc32c(0, &usage, sizeof(usage)), own->copies,
                                own->count * sizeof(own->copies[0]));
+    usage.flags = own->disk.flags; /* no decision waits for a symptom, so it causes no message */
     if (crc != table->sent_crc || logs->env->now_ns - table->sent_ns >= USAGE_AGAIN_NS) {
         memset(table->told, 0, sizeof(table->told));
         table->sent_crc = crc;

@@ -6,8 +6,8 @@ import os
 import sys
 
 import folders  # noqa: F401
-from cluster import check, run_tests
-from members import Load, ask, by_id, create, healthy, move, placement, refused, run, settings, until
+from cluster import CALM, check, run_tests
+from members import Load, ask, by_id, create, healthy, move, placement, refused, run, settings, until, view
 from test_encryption import authority, cert, count, put, serials
 from test_encryption import start as start_encrypted
 from test_metrics import get, samples
@@ -33,11 +33,15 @@ def warnings(node, word):
     return [row for row in report["warnings"] if row["warning"] == word and report["healthy"]]
 
 
-def slow_disks(cluster):
+def start_with_fault_calls(cluster):
     calls = {node: FaultCalls(cluster.dir, node) for node in cluster.nodes}
     for node in cluster.nodes:
         node.enter = calls[node].environment + denied()
-    leader, hosts = start_with_metrics(cluster)
+    return calls, *start_with_metrics(cluster)
+
+
+def slow_disks(cluster):
+    calls, leader, hosts = start_with_fault_calls(cluster)
     one, two = (node for node in cluster.nodes if node is not leader)
     load = Load([leader], rate=100)
     calls[one].set(refuse_share=995000)  # a write takes 200 ms on average
@@ -53,8 +57,29 @@ def slow_disks(cluster):
           run(leader, "top", "--interval", "100ms").stdout, "top's warning")
     for node in one, two:
         calls[node].clear()
+    until(lambda: run(leader, "health", "--strict", code=None).returncode == 0, "the warnings to end", 90)
     load.stop()
-    until(lambda: run(leader, "health", "--strict", code=None).returncode == 0, "the warnings to end")
+
+
+def stalling_disks(cluster):
+    calls, leader, hosts = start_with_fault_calls(cluster)
+    followers = [node for node in cluster.nodes if node is not leader]
+    ids = [node.id for node in followers]
+    load = Load([leader], rate=100)
+    for _ in range(2):
+        for node in followers:
+            calls[node].set(refuse_share=1000000)
+        until(lambda: all(node.answer()["disk_stuck"] for node in followers), "the stall")
+        for node in followers:
+            calls[node].clear()
+        until(lambda: not any(row["disk_stuck"] or (row["disk_slow"] and not row["disk_stalls"])
+                              for row in view(leader)["nodes"]), "the stall to end")
+        load.advances()
+    until(lambda: [row["nodes"][0] for row in warnings(leader, "slow-disk") if row["stalls"]] == ids, "both disks")
+    until(lambda: b"commits are held up at times, mostly because of the disk" in
+          run(leader, "health", "--strict", code=1).stdout, "the commits")
+    check(samples(hosts[ids[0]])["leat_disk_slow"] == 1, "the disk's metric")
+    load.stop()
 
 
 def racks_are_restored(cluster):
@@ -142,6 +167,8 @@ TESTS = [
      settings(5, racks="abcab", dead_after="1s", mirror_idle="200ms")),
     ("a pinned log stays in a crowded rack, and health reports it", pin_is_kept, settings(5, racks="abcab")),
     ("slow disks and the commits that they delay are warnings", slow_disks, settings() | {"election": "[50ms, 100ms]"}),
+    ("disks are slow within an election timeout too", slow_disks, settings() | CALM),
+    ("disks that stall again and again are a warning between their stalls", stalling_disks, settings()),
     ("an undecided transaction blocks a log", undecided_transaction, settings()),
     ("a revocation or a CA that would end the quorum is refused", certificates_keep_the_quorum, settings()),
 ]

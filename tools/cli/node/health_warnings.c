@@ -55,6 +55,7 @@ static void disk_check(cJSON *warnings, const cJSON *node, const struct cli_ids 
 {
     const struct cli_ids nodes = {{(uint32_t)cli_json_number(node, "id")}, 1};
     uint64_t write_ns = cli_json_number(node, "disk_write_ns");
+    bool stalls = cli_json_number(node, "disk_stalls");
     char text[TEXT_BYTES];
     char time[32];
     if (!cli_json_number(node, "disk_slow") || cli_json_number(node, "disk_stuck") ||
@@ -62,9 +63,13 @@ static void disk_check(cJSON *warnings, const cJSON *node, const struct cli_ids 
         return;
     cJSON *warning = warning_add(warnings, "slow-disk", &nodes);
     cli_add_number(warning, "write_ns", write_ns);
-    (void)snprintf(text, sizeof(text), "node %" PRIu32 "%s%s", nodes.ids[0],
-                   write_ns ? ": a write takes " : "",
-                   write_ns ? cli_about_ns(write_ns, time) : "");
+    cJSON_AddBoolToObject(warning, "stalls", stalls);
+    if (cli_json_number(node, "disk_steady"))
+        (void)snprintf(text, sizeof(text), "node %" PRIu32 ": a write takes %s", nodes.ids[0],
+                       cli_about_ns(write_ns, time));
+    else
+        (void)snprintf(text, sizeof(text), "node %" PRIu32 ": its writes %s", nodes.ids[0],
+                       stalls ? "stall again and again" : "were slow a moment ago");
     text_set(warning, text);
 }
 
@@ -114,7 +119,8 @@ static void logs_describe(cJSON *warning, uint64_t log, const char *name, const 
     text_set(warning, text);
 }
 
-/* The cause is a disk if it has one node, and a link if it has two. */
+/* The cause is a disk if it has one node, and a link if it has two. The estimate does not include
+ * stalls and losses, so the text gives it only for a steady cause. */
 static void commits_check(cJSON *warnings, const cJSON *log)
 {
     const cJSON *slow = member(log, "slow_commits");
@@ -128,16 +134,24 @@ static void commits_check(cJSON *warnings, const cJSON *log)
     uint64_t commit_ns = cli_json_number(warning, "commit_ns");
     if (commit_ns < cli_json_number(slow, "commit_ns"))
         commit_ns = cli_json_number(slow, "commit_ns");
-    if (!member(warning, "cause"))
+    if (!member(warning, "cause")) {
         cJSON_AddStringToObject(warning, "cause", cli_json_string(slow, "cause"));
+        cJSON_AddBoolToObject(warning, "steady", cli_json_number(slow, "steady") != 0);
+    }
     number_set(warning, "commit_ns", commit_ns);
     if (nodes.count == 1)
         (void)snprintf(cause, sizeof(cause), "the disk of node %" PRIu32, nodes.ids[0]);
     else
         (void)snprintf(cause, sizeof(cause), "the link between nodes %" PRIu32 " and %" PRIu32,
                        nodes.ids[0], nodes.ids[1]);
-    (void)snprintf(trouble, sizeof(trouble), "%s or more, mostly because of %s",
-                   cli_about_ns(commit_ns, time), cause);
+    if (cli_json_number(warning, "steady"))
+        (void)snprintf(trouble, sizeof(trouble), "%s %s, mostly because of %s",
+                       cli_json_number(warning, "log_count") > 1 ? "the slowest takes about"
+                                                                 : "a commit takes about",
+                       cli_about_ns(commit_ns, time), cause);
+    else
+        (void)snprintf(trouble, sizeof(trouble),
+                       "commits are held up at times, mostly because of %s", cause);
     logs_describe(warning, cli_json_number(log, "id"), cli_json_string(log, "name"), trouble);
 }
 
