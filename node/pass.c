@@ -194,7 +194,7 @@ static void pass_role_changed(struct node_log *log, const struct leat_core_effec
     log_tell_leadership(log);
     campaign_adapt(log); /* a new leader must not keep a candidate's timeout */
     log->leading.preferred_ns = 0;
-    log->leading.hosts = log->leading.append_limit = 0;
+    log->leading.hosts = log->leading.earlier_hosts = log->leading.append_limit = 0;
     uint32_t leader = peers_node_id(log->peers, core->leader);
     if (leader != 0 && core->role != LEAT_LEADER) {
         log->leading.predecessor_id = leader;

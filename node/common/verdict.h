@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The one verdict on a worker's disk (docs/internals/fitness.md). Heartbeats, USAGE and FITNESS
- * messages repeat it, and nothing else judges a disk's speed. Worker's thread.
- * Tests: tests/sim/test_sick.py, tests/system/storage/test_sick_host.py.
+ * messages repeat it, and nothing else moves a log for a disk's speed. symptoms.h derives further
+ * warnings for health. Worker's thread. Tests: tests/sim/test_sick.py,
+ * tests/system/storage/test_sick_host.py.
  */
 #ifndef LEAT_NODE_VERDICT_H
 #define LEAT_NODE_VERDICT_H

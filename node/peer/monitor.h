@@ -45,6 +45,7 @@ struct monitor_report {
 
 struct monitor_peer {
     bool was_heard;                 /* directly, since the last tick */
+    bool was_cut;                   /* at the last choice of its route */
     uint8_t silent_ticks;           /* up to MONITOR_SILENT_TICKS */
     uint16_t inbound, both, logged; /* enum leat_link_trouble */
     uint8_t logged_via;
@@ -91,6 +92,12 @@ static inline void monitor_hear_heartbeat(struct monitor_peer *monitor, uint64_t
     if (now_ns - monitor->heartbeat_ns > monitor->silence_ns)
         monitor->silence_ns = now_ns - monitor->heartbeat_ns;
     monitor->heartbeat_ns = now_ns;
+}
+
+/* FT4. The link has been cut for so short a time that it may be back soon. */
+static inline bool monitor_is_outage(const struct monitor_peer *monitor, uint64_t now_ns)
+{
+    return (monitor->both & LEAT_TROUBLE_CUT) && now_ns - monitor->uncut_ns < LEAT_WHILE_NS;
 }
 
 /* For timers: how long to wait for what is estimated. Nobody waits for what has no way. */

@@ -5,14 +5,12 @@
 #include "base/compare.h"
 #include "transport.h"
 
-#define DISTANT_US        1000u /* of round trip */
-#define DEFAULT_MEMORY_NS (30 * LEAT_WHILE_NS)
+#define DISTANT_US 1000u /* of round trip */
 
 static struct leat_meter_limits meter_limits(const struct peer_table *peers)
 {
-    uint64_t after_ns = peers->env->config->placement.balance_after_ns;
     return (struct leat_meter_limits){.now_ns = peers->env->now_ns,
-                                      .memory_ns = after_ns != 0 ? after_ns : DEFAULT_MEMORY_NS,
+                                      .memory_ns = worker_fault_memory_ns(peers->env),
                                       .noise_us = monitor_noise_us(peers)};
 }
 

@@ -34,13 +34,12 @@ __attribute__((noinline)) bool relay_is_enough(struct peer_table *peers, unsigne
                                                const void *payload)
 {
     const struct node_peer *peer = &peers->all[index];
-    bool is_cut = peer->monitor.both & LEAT_TROUBLE_CUT;
     if (peers_silent_ns(peers, &peers->all[peer->via - 1]) <=
             peers->env->config->heartbeat_ns * 3 / 2 &&
-        !(is_cut && peers->env->now_ns - peer->monitor.uncut_ns < LEAT_WHILE_NS))
+        !monitor_is_outage(&peer->monitor, peers->env->now_ns))
         return true;
     /* The relay may still work, and the link may be back. The receiver drops one copy. */
-    if (is_cut)
+    if (peer->monitor.both & LEAT_TROUBLE_CUT)
         (void)relay_send(peers, index, to_worker, header, payload);
     return false;
 }

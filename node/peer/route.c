@@ -22,20 +22,6 @@ static const struct monitor_report *relay_report(const struct peer_table *peers,
     return is_usable ? report : NULL;
 }
 
-/* FT15. A relay that loses too probably has the link's limit, unless trains show a slow link. */
-static struct leat_estimate detour_under_load(const struct peer_table *peers,
-                                              const struct monitor_peer *monitor, unsigned troubles)
-{
-    struct leat_estimate detour = leat_meter_under_load(&monitor->detour, peers->env->now_ns);
-    detour.is_troubled |= (troubles & (LEAT_TROUBLE_LOSSY | LEAT_TROUBLE_LIMITED)) != 0;
-    if (!detour.is_troubled || (monitor->both & (LEAT_TROUBLE_SLOW | LEAT_TROUBLE_CUT)))
-        return detour;
-    return leat_estimate_worse(detour,
-                               monitor->both & LEAT_TROUBLE_LATE
-                                   ? leat_meter_under_load(&monitor->meter, peers->env->now_ns)
-                                   : monitor->link);
-}
-
 static struct route route_through(const struct peer_table *peers, const struct node_peer *peer,
                                   unsigned via)
 {
@@ -51,11 +37,9 @@ static struct route route_through(const struct peer_table *peers, const struct n
         way.most_us = (uint32_t)larger(way.most_us, LEAT_ESTIMATE_UNKNOWN);
     if (via != peer->via && ((relay->monitor.both | onward->both) & LEAT_TROUBLE_SUSPECT))
         way.is_troubled = true;
-    return (struct route){
-        via, onward->hops + 1u,
-        leat_estimate_worse(
-            way, detour_under_load(peers, &peer->monitor,
-                                   relay->monitor.both | (onward->hops == 1 ? onward->both : 0)))};
+    /* FT15: its links looked sound while they were idle. */
+    struct leat_estimate loaded = leat_meter_under_load(&peer->monitor.detour, peers->env->now_ns);
+    return (struct route){via, onward->hops + 1u, leat_estimate_worse(way, loaded)};
 }
 
 /* Among relays that are alike, the present one stays, unless another has fewer hops. */
@@ -74,6 +58,13 @@ static struct route route_best_relay(const struct peer_table *peers, const struc
     return best;
 }
 
+/* FT2. A troubled relay probably has the link's fault, and has its own traffic to deliver. */
+static bool link_needs_any_relay(const struct peer_table *peers, const struct monitor_peer *monitor)
+{
+    return (monitor->both & (LEAT_TROUBLE_SLOW | LEAT_TROUBLE_CUT)) &&
+           !monitor_is_outage(monitor, peers->env->now_ns);
+}
+
 /* FT4: the link itself, unless a relay is better. */
 static struct route route_wanted(const struct peer_table *peers, const struct node_peer *peer,
                                  uint32_t noise_us)
@@ -82,12 +73,21 @@ static struct route route_wanted(const struct peer_table *peers, const struct no
     if (!leat_estimate_is_better((struct leat_estimate){0}, direct.way, noise_us))
         return direct;
     struct route relayed = route_best_relay(peers, peer, noise_us);
+    if (relayed.way.is_troubled && !link_needs_any_relay(peers, &peer->monitor))
+        return direct;
     return leat_estimate_is_better(relayed.way, direct.way, noise_us) ? relayed : direct;
 }
 
-static struct leat_estimate times_of(struct leat_estimate way)
+/* A detour that gains nothing ends at once, because it can only fail. So does one that was only for
+ * a cut: a link that keeps failing would never end the wait. */
+static bool detour_is_needless(const struct node_peer *peer, struct leat_estimate link,
+                               struct leat_estimate detour, uint32_t noise_us)
 {
-    return (struct leat_estimate){way.least_us, way.most_us, false};
+    if (peer->monitor.was_cut || detour.is_troubled)
+        return true;
+    const struct leat_estimate times = {link.least_us, link.most_us, false};
+    return link.is_troubled ? leat_estimate_is_better(times, detour, noise_us)
+                            : leat_estimate_is_as_good(link, detour, noise_us);
 }
 
 void relay_choose_route(struct peer_table *peers, unsigned index)
@@ -96,13 +96,9 @@ void relay_choose_route(struct peer_table *peers, unsigned index)
     uint32_t noise_us = monitor_noise_us(peers);
     struct route route = route_through(peers, peer, peer->via);
     struct route wanted = route_wanted(peers, peer, noise_us);
-    /* A detour that gains nothing ends at once, as after an outage. It can only fail. */
-    bool is_needless =
-        wanted.via == 0 &&
-        (wanted.way.is_troubled && !route.way.is_troubled
-             ? leat_estimate_is_better(times_of(wanted.way), times_of(route.way), noise_us)
-             : leat_estimate_is_as_good(wanted.way, route.way, noise_us));
-    bool is_urgent = leat_estimate_is_never(route.way) || is_needless;
+    bool is_urgent = leat_estimate_is_never(route.way) ||
+                     (wanted.via == 0 && detour_is_needless(peer, wanted.way, route.way, noise_us));
+    peer->monitor.was_cut = peer->monitor.both & LEAT_TROUBLE_CUT;
     if (leat_has_lasted(&peer->monitor.rerouted_ns, wanted.via != route.via, peers->env->now_ns,
                         is_urgent ? 0 : LEAT_WHILE_NS)) {
         route = wanted;

@@ -55,18 +55,40 @@ static void a_suspect_link_begins_no_detour_and_ends_none(void **state)
     assert_true(relays_after(8));
 }
 
-static void a_troubled_relay_serves_only_while_the_link_is_cut(void **state)
+static void cut(struct monitor_peer *target)
+{
+    target->uncut_ns = env.now_ns;
+    target->both = LEAT_TROUBLE_CUT | LEAT_TROUBLE_AVOID;
+    target->link = LEAT_NO_WAY;
+}
+
+static void a_troubled_relay_serves_only_while_a_cut_lasts(void **state)
 {
     (void)state;
-    const struct leat_estimate link = peers.all[TARGET].monitor.link;
+    struct monitor_peer *target = &peers.all[TARGET].monitor;
+    const struct leat_estimate link = target->link;
     relay->link.is_troubled = true;
-    peers.all[TARGET].monitor.link = LEAT_NO_WAY;
+    cut(target);
+    assert_false(relays_after(3));
     assert_true(relays_after(1));
-    peers.all[TARGET].monitor.link = link;
+    target->both = 0;
+    target->link = link;
     assert_false(relays_after(1));
 }
 
-static void a_lossy_relay_replaces_only_a_late_link(void **state)
+static void a_long_detour_ends_with_each_outage(void **state)
+{
+    (void)state;
+    struct monitor_peer *target = &peers.all[TARGET].monitor;
+    relay->link = (struct leat_estimate){10000, 10000, false};
+    cut(target);
+    assert_true(relays_after(1));
+    target->both = LEAT_TROUBLE_FLAPPING | LEAT_TROUBLE_AVOID;
+    target->link = (struct leat_estimate){4000, 40000, true};
+    assert_false(relays_after(1));
+}
+
+static void a_lossy_relay_replaces_only_a_slow_link(void **state)
 {
     (void)state;
     peers.all[TARGET].monitor.link = (struct leat_estimate){50000, 50000, true};
@@ -74,6 +96,8 @@ static void a_lossy_relay_replaces_only_a_late_link(void **state)
     relay->both = LEAT_TROUBLE_LOSSY;
     assert_false(relays_after(8));
     peers.all[TARGET].monitor.both = LEAT_TROUBLE_LATE;
+    assert_false(relays_after(8));
+    peers.all[TARGET].monitor.both = LEAT_TROUBLE_SLOW;
     assert_true(relays_after(5));
 }
 
@@ -99,8 +123,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_sound_relay_is_taken_after_a_second, setup),
         cmocka_unit_test_setup(a_suspect_link_begins_no_detour_and_ends_none, setup),
-        cmocka_unit_test_setup(a_troubled_relay_serves_only_while_the_link_is_cut, setup),
-        cmocka_unit_test_setup(a_lossy_relay_replaces_only_a_late_link, setup),
+        cmocka_unit_test_setup(a_troubled_relay_serves_only_while_a_cut_lasts, setup),
+        cmocka_unit_test_setup(a_long_detour_ends_with_each_outage, setup),
+        cmocka_unit_test_setup(a_lossy_relay_replaces_only_a_slow_link, setup),
         cmocka_unit_test_setup(a_detour_that_loses_under_load_ends, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -60,14 +60,6 @@ static uint64_t balance_as_good(const struct node_log *log, uint64_t members,
     return members;
 }
 
-/* Those of `members` that would not serve the hosts worse than this leader does. */
-static uint64_t balance_harmless(const struct node_log *log, uint64_t members, struct fitness own)
-{
-    struct leat_estimate hosts = fitness_for_hosts(log, log->env->self, own.commit);
-    hosts.most_us = hosts.least_us; /* a troubled leader's upper bound would excuse any successor */
-    return balance_as_good(log, members, hosts);
-}
-
 /* A leader loads all of its links, and the next one may have the same fault. */
 static uint64_t balance_soundest(const struct node_log *log, uint64_t members)
 {
@@ -94,7 +86,7 @@ static uint64_t balance_best(const struct node_log *log, uint64_t members)
     }
     members = balance_soundest(log, members);
     int placed = peers_member_of(log->peers, log->group.placement.leader_id);
-    uint64_t appending = members & log->leading.hosts;
+    uint64_t appending = members & fitness_hosts(log);
     return appending == 0 || (placed >= 0 && (members >> placed & 1)) ? members : appending;
 }
 
@@ -113,14 +105,6 @@ static bool balance_gains(const struct node_log *log, unsigned member, struct fi
     uint64_t soundest = balance_soundest(log, bit | leat_member_bit(log->env->self));
     if (!(soundest & bit) || theirs.rank > own.rank ||
         (fitness_flags(log, member) & LEAT_FITNESS_DISK_TROUBLES))
-        return false;
-    /* FT2: a troubled successor must have fewer troubled links, and be no slower. One that needs a
-     * flapping link would lose the log in the next outage. */
-    bool flaps =
-        log->peers->all[log->peers->of_member[member]].monitor.both & LEAT_TROUBLE_FLAPPING;
-    if (theirs.commit.is_troubled &&
-        (soundest != bit || flaps || fitness_is_better(log, own, theirs) ||
-         !own.commit.is_troubled))
         return false;
     if (fitness_is_delayed(log) &&
         leat_estimate_is_better(fitness_for_hosts(log, member, theirs.commit),
@@ -144,7 +128,7 @@ static uint64_t balance_better(const struct node_log *log, struct fitness own)
         if (balance_gains(log, member, own))
             better |= leat_member_bit(member);
     }
-    return balance_harmless(log, better, own);
+    return fitness_harmless(log, better);
 }
 
 /* FT9: a transfer needs the successor to have every byte, which a bad link may never achieve. So
@@ -192,7 +176,7 @@ static bool balance_unfit(struct node_log *log)
     return better != 0;
 }
 
-/* CM9: the others commit without this leader's disk, and its arena will fill. Where they cannot
+/* CM9: the others commit without this leader's disk, and its arena has filled. Where they cannot
  * commit, an election would only wait too (ADR 0102). */
 static bool balance_disk_blocks(const struct node_log *log)
 {
@@ -201,24 +185,24 @@ static bool balance_disk_blocks(const struct node_log *log)
     uint64_t unwritten_bytes = core->memory_pos - core->durable_pos;
     if (disk->lacks_space && leat_storage_lacks_space(log->env->storage, log->index))
         return true;
-    if (core->commit_d - core->durable_pos <= unwritten_bytes / 2)
+    if (core->commit_d - core->durable_pos <= unwritten_bytes / 2 ||
+        log->leading.full_pos != log->chain.position)
         return false;
-    bool is_full = log->leading.full_pos == log->chain.position;
     /* FT14: as a follower's, this host would be held to the disk's rate too. */
     if (fitness_serves_itself(log, log->env->self))
-        return is_full && (disk->flags & LEAT_FITNESS_DISK_STUCK);
-    return (is_full && disk->hangs) || unwritten_bytes > log->arena.arena_bytes / 2;
+        return disk->flags & LEAT_FITNESS_DISK_STUCK;
+    return disk->hangs || unwritten_bytes > log->arena.arena_bytes / 2;
 }
 
 /* One write has lasted as long as any remedy waits. It has also left time for the disk's rating,
  * and then for those of the links (FT21). */
-static bool balance_disk_hangs(const struct node_log *log, struct fitness own)
+static bool balance_disk_hangs(const struct node_log *log)
 {
     const struct node_verdict *disk = &log->env->disk;
     uint64_t ratings_ns = monitor_tick_ns(log->peers) * 2 * LEAT_FITNESS_SAMPLES;
     return disk->hangs && disk->write_us >= larger(LEAT_WHILE_NS, ratings_ns) / 1000 &&
-           disk->write_us / LEAT_FITNESS_TIMES > own.commit.least_us &&
-           !fitness_serves_itself(log, log->env->self);
+           disk->write_us / LEAT_FITNESS_TIMES > fitness_of(log, log->env->self).commit.least_us &&
+           !fitness_serves_itself(log, log->env->self) && !fitness_is_in_outage(log);
 }
 
 /* Such a fault has lasted already, and cannot wait for the next survey. */
@@ -228,18 +212,20 @@ __attribute__((noinline)) void balance_for_disk(struct node_log *log)
     const struct leat_core *core = &log->core;
     if (core->commit_d <= core->durable_pos || !leat_core_may_append(core))
         return;
-    struct fitness own = fitness_of(log, log->env->self);
     bool blocks = balance_disk_blocks(log);
-    if (!blocks && !balance_disk_hangs(log, own))
+    if (!blocks && !balance_disk_hangs(log))
         return;
+    /* FT2: a disk that still writes is not exchanged for another trouble. */
+    bool still_writes = !(log->env->disk.flags & FITNESS_CANNOT_WRITE);
     uint64_t ahead = 0;
     for (uint64_t left = balance_successors(log); left != 0;) {
         uint8_t member = leat_member_take(&left);
-        if (core->peers[member].durable_pos > core->durable_pos)
+        if (core->peers[member].durable_pos > core->durable_pos &&
+            !(still_writes && fitness_of(log, member).commit.is_troubled))
             ahead |= leat_member_bit(member);
     }
     if (!blocks)
-        ahead = balance_harmless(log, ahead, own);
+        ahead = fitness_harmless(log, ahead);
     if (ahead == 0)
         return;
     logger_limited(log->env->out, &rate, log->env->now_ns, LEAT_LOG_WARNING,
@@ -277,17 +263,11 @@ static bool balance_sees_fault(const struct node_log *log)
             (fitness_flags(log, peer->member) & LEAT_FITNESS_DISK_SLOW));
 }
 
-/* FT14: the hosts that append would be worse off, or have a troubled way. Then the wait begins
- * again, until nobody has appended during one. */
-static bool balance_spares_hosts(struct node_log *log, unsigned target)
+/* FT14: the hosts that append would be worse off, or have a troubled way. */
+static bool balance_spares_hosts(const struct node_log *log, unsigned target)
 {
-    uint64_t troubled = fitness_troubled_ways(log, target, log->leading.hosts);
-    if (log->leading.spared_pos == log->core.memory_pos ||
-        (troubled == 0 &&
-         balance_harmless(log, leat_member_bit(target), fitness_of(log, log->env->self)) != 0))
-        return false;
-    log->leading.spared_pos = log->core.memory_pos;
-    return true;
+    return fitness_troubled_ways(log, target, fitness_hosts(log)) != 0 ||
+           (fitness_hosts(log) != 0 && fitness_harmless(log, leat_member_bit(target)) == 0);
 }
 
 static void balance_spread(struct node_log *log, enum fitness_rank own)
@@ -334,6 +314,17 @@ void balance_begin(struct log_table *logs)
                                 : 1 + logs->count / BALANCE_SHARE;
 }
 
+/* FT14: a host that has not appended for a whole period no longer counts. */
+static void balance_forget_hosts(struct node_log *log)
+{
+    struct log_leading *leading = &log->leading;
+    if (log->env->now_ns - leading->period_ns < worker_fault_memory_ns(log->env))
+        return;
+    leading->earlier_hosts = leading->hosts;
+    leading->hosts = 0;
+    leading->period_ns = log->env->now_ns;
+}
+
 bool balance_visit(struct log_table *logs, uint32_t index)
 {
     struct node_log *log = logs->all[index];
@@ -341,6 +332,7 @@ bool balance_visit(struct log_table *logs, uint32_t index)
         return false;
     if (!leat_core_may_append(&log->core))
         return true;
+    balance_forget_hosts(log);
     enum fitness_rank own = fitness_rank(log, logs->env->self);
     if (own == FITNESS_DRAINED)
         balance_drain(log);

@@ -10,7 +10,6 @@
 #include "logs.h"
 #include "replication/quorum.h"
 
-#define DISK_CANNOT_WRITE (LEAT_FITNESS_DISK_FULL | LEAT_FITNESS_DISK_STUCK)
 #define DEFERRED_TIMEOUTS 4u
 
 /* ---- estimates ---- */
@@ -70,9 +69,10 @@ static struct fitness fitness_without(const struct node_log *log, unsigned membe
     if (write_of(log, member).is_troubled && proven >= leat_quorum_size(count) &&
         !fitness_serves_itself(log, member))
         fitness.commit.is_troubled = true;
-    if (member != log->env->self) /* a successor must write, also before its disk has a rating */
-        fitness.commit.most_us =
-            (uint32_t)larger(fitness.commit.most_us, write_of(log, member).most_us);
+    /* A successor must write, also if its disk has no bad rating. Equal disks scatter. */
+    uint32_t write_us = member != log->env->self ? write_of(log, member).most_us : 0;
+    fitness.commit = leat_estimate_worse(
+        fitness.commit, (struct leat_estimate){write_us / LEAT_FITNESS_TIMES, write_us, false});
     return fitness;
 }
 
@@ -103,7 +103,7 @@ struct leat_estimate fitness_for_hosts(const struct node_log *log, unsigned memb
                                        struct leat_estimate commit)
 {
     uint64_t least_us = 0, most_us = 0, count = 0;
-    uint64_t left = log->leading.hosts;
+    uint64_t left = fitness_hosts(log);
     if (log->env->disk.hangs && !fitness_serves_itself(log, log->env->self))
         left &= ~leat_member_bit(log->env->self);
     while (left != 0) {
@@ -119,6 +119,22 @@ struct leat_estimate fitness_for_hosts(const struct node_log *log, unsigned memb
     const struct leat_estimate mean = {.least_us = (uint32_t)(least_us / larger(count, 1)),
                                        .most_us = (uint32_t)(most_us / larger(count, 1))};
     return leat_estimate_add(mean, commit);
+}
+
+/* FT2: what a trouble costs shows only under load, so no troubled successor is harmless. */
+uint64_t fitness_harmless(const struct node_log *log, uint64_t among)
+{
+    unsigned self = log->env->self;
+    struct leat_estimate own = fitness_for_hosts(log, self, fitness_of(log, self).commit);
+    own.most_us = own.least_us; /* a troubled leader's upper bound would excuse any successor */
+    for (uint64_t left = among; left != 0;) {
+        unsigned member = leat_member_take(&left);
+        struct leat_estimate other = fitness_for_hosts(log, member, fitness_of(log, member).commit);
+        if (other.is_troubled ||
+            !leat_estimate_is_as_good(other, own, monitor_noise_us(log->peers)))
+            among &= ~leat_member_bit(member);
+    }
+    return among;
 }
 
 /* Each end chooses its own route, and measures only what it sends on a detour. */
@@ -145,7 +161,7 @@ bool fitness_is_suspect(const struct node_log *log, unsigned member)
 {
     const struct monitor_report *report =
         monitor_report_of(log->peers, &log->peers->all[log->peers->of_member[member]]);
-    for (uint64_t left = log->core.voters.mask | log->leading.hosts; report && left != 0;) {
+    for (uint64_t left = log->core.voters.mask | fitness_hosts(log); report && left != 0;) {
         if (report->routes[leat_member_take(&left)].both & LEAT_TROUBLE_SUSPECT)
             return true;
     }
@@ -155,8 +171,8 @@ bool fitness_is_suspect(const struct node_log *log, unsigned member)
 /* A relay comes first: it costs less, and shows whether the host's other links have the fault. */
 bool fitness_relieves_host(const struct node_log *log, unsigned member)
 {
-    uint64_t present = fitness_troubled_ways(log, log->env->self, log->leading.hosts);
-    uint64_t other = fitness_troubled_ways(log, member, log->leading.hosts);
+    uint64_t present = fitness_troubled_ways(log, log->env->self, fitness_hosts(log));
+    uint64_t other = fitness_troubled_ways(log, member, fitness_hosts(log));
     for (uint64_t left = other & ~present ? 0 : present & ~other; left != 0;) {
         unsigned host = leat_member_take(&left);
         const struct monitor_peer *monitor = &log->peers->all[log->peers->of_member[host]].monitor;
@@ -198,6 +214,17 @@ bool fitness_is_delayed(const struct node_log *log)
     return true;
 }
 
+bool fitness_is_in_outage(const struct node_log *log)
+{
+    for (uint64_t left = fitness_candidates(log); left != 0;) {
+        if (monitor_is_outage(
+                &log->peers->all[log->peers->of_member[leat_member_take(&left)]].monitor,
+                log->env->now_ns))
+            return true;
+    }
+    return false;
+}
+
 /* ---- successors ---- */
 
 uint64_t fitness_candidates(const struct node_log *log)
@@ -206,7 +233,7 @@ uint64_t fitness_candidates(const struct node_log *log)
     for (uint64_t left = log->core.voters.mask & log->core.followers; left != 0;) {
         uint8_t member = leat_member_take(&left);
         if (peers_is_live(log->peers, &log->peers->all[log->peers->of_member[member]]) &&
-            !(fitness_flags(log, member) & DISK_CANNOT_WRITE))
+            !(fitness_flags(log, member) & FITNESS_CANNOT_WRITE))
             members |= leat_member_bit(member);
     }
     return members;

@@ -7,6 +7,7 @@
 #include "check_private.h"
 #include "fitness.h"
 #include "client.h"
+#include "network.h"
 #include "storage/peek.h"
 #include "spread.h"
 
@@ -296,18 +297,9 @@ void check_stuck_begin(unsigned node)
 /* FT14: only its own host appends, or every other voter would serve the hosts more slowly. */
 static bool serves_hosts_best(const struct node_log *log)
 {
-    unsigned self = log->env->self;
-    struct leat_estimate own = fitness_for_hosts(log, self, fitness_of(log, self).commit);
-    own.most_us = own.least_us;
-    if (log->leading.hosts == leat_member_bit(self))
-        return true;
-    for (uint64_t left = fitness_candidates(log); left != 0;) {
-        unsigned other = leat_member_take(&left);
-        if (leat_estimate_is_as_good(fitness_for_hosts(log, other, fitness_of(log, other).commit),
-                                     own, monitor_noise_us(log->peers)))
-            return false;
-    }
-    return fitness_candidates(log) != 0;
+    uint64_t others = fitness_candidates(log);
+    return fitness_serves_itself(log, log->env->self) ||
+           (others != 0 && fitness_harmless(log, others) == 0);
 }
 
 /* It leads no log that it had to write, unless a handover would slow the appends. */
@@ -468,6 +460,15 @@ static bool log_follows_racks(uint32_t id)
     return true;
 }
 
+/* FT16. A run's delay begins after the first round trips have been measured, and outlasts the other
+ * faults. To the nodes that have seen it begin, it is a lasting fault. */
+static bool is_held_for_late_link(const struct node_log *log)
+{
+    const struct node_peer *peer = peers_other(log->peers, log->leading.predecessor_id);
+    return peer && (peer->monitor.both & LEAT_TROUBLE_LATE) &&
+           peer->monitor.meter.usual_us < network.delay_ns / SIM_US;
+}
+
 /* A drained node leads only if every voter is drained. With balance, the preferred node leads. */
 static bool log_is_led_well(uint32_t id, unsigned leader)
 {
@@ -478,7 +479,8 @@ static bool log_is_led_well(uint32_t id, unsigned leader)
             return false;
     }
     return draw.balance_after_ms == 0 || leader == preferred || preferred >= cluster.count ||
-           is_drained(preferred) || is_excused(preferred);
+           is_drained(preferred) || is_excused(preferred) ||
+           is_held_for_late_link(check_replicas[leader][id].log);
 }
 
 /* Returns false. */

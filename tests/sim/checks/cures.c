@@ -36,6 +36,13 @@ static struct {
 
 /* ---- the switch ---- */
 
+/* A replica draws a timeout at each heartbeat that it hears, from a generator of its own. */
+static void shift_election_timeouts(const struct node_log *log)
+{
+    if (log)
+        ((struct node_log *)log)->core.random++;
+}
+
 /* A cure sends other datagrams, so it also changes which get lost later, and who wins an election.
  * `cures_shift` has that effect alone. */
 static void note_due(void)
@@ -43,6 +50,8 @@ static void note_due(void)
     for (uint64_t i = 0; cures.has_faults && !cures.was_due && i < draw.cures_shift; i++) {
         (void)world_draw(STREAM_NETWORK, 2);
         (void)world_draw(STREAM_DISK, 2);
+        for (unsigned node = 0; node < DRAWN_NODES; node++)
+            shift_election_timeouts(check_log_of(node, SICK_LOG));
     }
     cures.was_due = true;
 }
