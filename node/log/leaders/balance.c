@@ -64,9 +64,9 @@ static uint64_t balance_as_good(const struct node_log *log, uint64_t members,
 static uint64_t balance_soundest(const struct node_log *log, uint64_t members)
 {
     uint64_t soundest = 0;
-    for (int fewest = LEAT_MEMBERS_MAX; members != 0;) {
+    for (unsigned fewest = LEAT_MEMBERS_MAX; members != 0;) {
         uint8_t member = leat_member_take(&members);
-        int count = __builtin_popcountll(fitness_troubled_ways(log, member, log->core.voters.mask));
+        unsigned count = fitness_troubled_count(log, member);
         if (count <= fewest)
             soundest = (count < fewest ? 0 : soundest) | leat_member_bit(member);
         fewest = count < fewest ? count : fewest;
@@ -99,7 +99,7 @@ static bool balance_gains(const struct node_log *log, unsigned member, struct fi
         return false;
     if (fitness_is_better(log, theirs, own) &&
         leat_estimate_is_better(theirs.commit, own.commit, monitor_noise_us(log->peers)) &&
-        (own.commit.is_troubled || fitness_troubled_ways(log, member, log->core.voters.mask) == 0))
+        (own.commit.is_troubled || fitness_troubled_count(log, member) == 0))
         return true;
     uint64_t bit = leat_member_bit(member);
     uint64_t soundest = balance_soundest(log, bit | leat_member_bit(log->env->self));

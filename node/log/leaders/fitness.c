@@ -121,22 +121,6 @@ struct leat_estimate fitness_for_hosts(const struct node_log *log, unsigned memb
     return leat_estimate_add(mean, commit);
 }
 
-/* FT2: what a trouble costs shows only under load, so no troubled successor is harmless. */
-uint64_t fitness_harmless(const struct node_log *log, uint64_t among)
-{
-    unsigned self = log->env->self;
-    struct leat_estimate own = fitness_for_hosts(log, self, fitness_of(log, self).commit);
-    own.most_us = own.least_us; /* a troubled leader's upper bound would excuse any successor */
-    for (uint64_t left = among; left != 0;) {
-        unsigned member = leat_member_take(&left);
-        struct leat_estimate other = fitness_for_hosts(log, member, fitness_of(log, member).commit);
-        if (other.is_troubled ||
-            !leat_estimate_is_as_good(other, own, monitor_noise_us(log->peers)))
-            among &= ~leat_member_bit(member);
-    }
-    return among;
-}
-
 /* Each end chooses its own route, and measures only what it sends on a detour. */
 static struct leat_estimate way_between(const struct node_log *log, unsigned member, unsigned host)
 {
@@ -155,6 +139,31 @@ uint64_t fitness_troubled_ways(const struct node_log *log, unsigned member, uint
             troubled |= leat_member_bit(other);
     }
     return troubled;
+}
+
+unsigned fitness_troubled_count(const struct node_log *log, unsigned member)
+{
+    return (unsigned)__builtin_popcountll(
+        fitness_troubled_ways(log, member, log->core.voters.mask));
+}
+
+/* FT2: what a trouble costs shows only under load, so no troubled successor is harmless. FT21: nor
+ * is one that may be the sick end of a link, beside this leader's own trouble. */
+uint64_t fitness_harmless(const struct node_log *log, uint64_t among)
+{
+    unsigned self = log->env->self;
+    struct leat_estimate own = fitness_for_hosts(log, self, fitness_of(log, self).commit);
+    own.most_us = own.least_us; /* a troubled leader's upper bound would excuse any successor */
+    for (uint64_t left = among; left != 0;) {
+        unsigned member = leat_member_take(&left);
+        struct leat_estimate other = fitness_for_hosts(log, member, fitness_of(log, member).commit);
+        bool may_be_sick = own.is_troubled && fitness_troubled_count(log, member) >=
+                                                  larger(fitness_troubled_count(log, self), 1);
+        if (other.is_troubled || may_be_sick ||
+            !leat_estimate_is_as_good(other, own, monitor_noise_us(log->peers)))
+            among &= ~leat_member_bit(member);
+    }
+    return among;
 }
 
 bool fitness_is_suspect(const struct node_log *log, unsigned member)

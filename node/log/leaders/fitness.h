@@ -47,6 +47,8 @@ struct leat_estimate fitness_for_hosts(const struct node_log *log, unsigned memb
 uint64_t fitness_harmless(const struct node_log *log, uint64_t among);
 /* Those of `among` to which that voter's way is troubled. Unreachable nodes are left out. */
 uint64_t fitness_troubled_ways(const struct node_log *log, unsigned member, uint64_t among);
+/* The number of such ways to the log's voters. */
+unsigned fitness_troubled_count(const struct node_log *log, unsigned member);
 /* FT21. A link of that other voter, to a voter or a host that appends, may soon be troubled. */
 bool fitness_is_suspect(const struct node_log *log, unsigned member);
 /* The other voters all find the link from this node slow, and the way back is not far slower. */
