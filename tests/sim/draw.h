@@ -221,6 +221,8 @@
     X(sick_ms, "profile sick: how long the fault lasts")                                           \
     X(sick_all, "profile sick: 1 if every node has it")                                            \
     X(sick_then, "profile sick: 1 the fault comes back, 2 the leader dies, 3 the relay dies")      \
+    X(sick_far, "profile sick: 1 if at last a follower is distant, and the leader dies")           \
+    X(sick_replicas, "profile sick: of the client's log; 0: the default")                          \
     X(sick_follower, "profile sick: 1 if a follower has it")                                       \
     X(counts_sickness, "the run is that of the profile sick (1) or cures (2)")                     \
     X(cures, "profile cures: 1 none; 2 the node dies; 3 then the client's node leads")             \

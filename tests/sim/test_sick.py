@@ -20,7 +20,7 @@ CUT, SLOW, LOSSY, SMALL_MTU = 1, 2, 4, 8  # enum leat_link_trouble
 # The number in enum sickness, and the cause that health must name.
 FAULTS = {"slow_sending": (1, SLOW), "slow_receiving": (2, SLOW), "lossy_port": (3, LOSSY), "small_mtu": (4, SMALL_MTU),
           "cut_link": (5, CUT), "cut_sending": (6, CUT), "cut_receiving": (7, CUT), "lossy_link": (8, LOSSY),
-          "chain": (9, CUT), "slow_disk": (10, 0), "stuck_disk": (11, 0), "dead": (12, CUT)}
+          "chain": (9, CUT), "slow_disk": (10, 0), "stuck_disk": (11, 0), "dead": (12, CUT), "none": (0, 0)}
 OF_THE_LEADER = ("slow_sending", "slow_receiving", "lossy_port", "small_mtu", "slow_disk", "stuck_disk")
 OF_A_LINK = ("cut_link", "cut_sending", "cut_receiving", "lossy_link")
 
@@ -126,7 +126,13 @@ def election(_):
         assert run("slow_sending", seed, sick_follower=1, sick_mbit=1000, sick_then=2, sick_ms=5200)["stayed"]
 
 
+def far_voter(_):
+    """Four of five nodes are near, but the log's majority needs the fifth. The simulator checks that it serves."""
+    assert run("none", nodes=5, sick_replicas=3, sick_far=1, sick_ms=5200)["stayed"]
+
+
 SHORT = [
+    (far_voter, {}),
     (leader, {"fault": "slow_sending"}),
     (leader, {"fault": "slow_disk"}),
     (link, {"fault": "cut_link"}),
@@ -157,6 +163,7 @@ CASES = [
     (relapse, {}),
     *((link_fails_again, {"fault": fault}) for fault in ("cut_receiving", "lossy_link")),
     (election, {}),
+    (far_voter, {}),
 ]
 
 if __name__ == "__main__":

@@ -284,13 +284,14 @@ static struct fitness fitness_as_successor(const struct node_log *log, unsigned 
 
 /* FT8. The delay is bounded, because this replica may be the only one that can win. It includes
  * the time in which the better voter can be elected. */
-__attribute__((noinline)) void fitness_defer_campaign(struct node_log *log)
+void fitness_defer_campaign(struct node_log *log)
 {
     struct leat_core *core = &log->core;
     const struct leat_config *config = log->env->config;
     uint64_t now_ns = log->env->now_ns,
              led_ns = larger(core->leader_heard_ns, log->leading.left_ns);
-    if (core->role != LEAT_FOLLOWER || !core->is_voter || led_ns == 0 ||
+    LEAT_ASSERT(core->role == LEAT_FOLLOWER);
+    if (!core->is_voter || led_ns == 0 ||
         (log->peers->monitor.is_sound && fitness_rank(log, log->env->self) == FITNESS_PREFERRED))
         return;
     uint64_t others = fitness_candidates(log);

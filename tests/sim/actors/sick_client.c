@@ -25,7 +25,8 @@ void *sick_creator_main(void *context)
     int rc = LEAT_EAGAIN;
     /* An attempt that has timed out may have created the log. */
     while (!operator_has_upgraded() ||
-           ((rc = leat_log_create(cluster_socket(0), &entry, SIM_S, &id, NULL, 0)) != LEAT_OK &&
+           ((rc = leat_log_create_replicas(cluster_socket(0), &entry, (uint32_t)draw.sick_replicas,
+                                           SIM_S, &id, NULL, 0)) != LEAT_OK &&
             rc != LEAT_EEXISTS))
         thread_sleep(20 * SIM_MS);
     sick_load.is_created = rc == LEAT_EEXISTS || id == SICK_LOG;

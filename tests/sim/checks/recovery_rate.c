@@ -11,10 +11,12 @@
 #include "client.h"
 #include "costs.h"
 #include "faults.h"
+#include "network.h"
 #include "sickness.h"
 
 #define AFTER_NS  (5 * SIM_S)
 #define WINDOW_NS (200 * SIM_MS)
+#define FAR_NS    (20 * SIM_MS)
 #define SETTLE_NS (4 * SIM_S) /* for every link's first train */
 
 enum { THEN_RELAPSE = 1, THEN_LEADER_DIES, THEN_RELAY_DIES };
@@ -128,6 +130,27 @@ static void kill_leader(unsigned leader, unsigned sick)
         world_fail("L1", "nobody leads a second after the leader's death");
 }
 
+/* EL5. One follower is distant and lacks the last appends, so the other one must win by its vote.
+ */
+static void kill_leader_beside_far_voter(unsigned leader)
+{
+    unsigned far = (leader + 1) % cluster.count;
+    while (!configs_votes(&check_log_of(leader, SICK_LOG)->group.config, far))
+        far = (far + 1) % cluster.count;
+    for (unsigned other = 0; other < cluster.count; other++)
+        network.links[far][other].far_ns = network.links[other][far].far_ns = FAR_NS;
+    (void)run_lightly(SETTLE_NS);
+    for (unsigned other = 0; other < cluster.count; other++)
+        network.links[other][far].cut = true;
+    (void)sick_run_for(2 * SIM_MS, draw.in_flight, 50 * SIM_US);
+    network_join();
+    sickness_begin(SICK_DEAD, leader, leader);
+    (void)run_lightly(SIM_S);
+    (void)sick_most_changes();
+    if (run_lightly(SIM_S) == 0 || sick_most_changes() > 0)
+        world_fail("EL5", "no leader serves steadily a second after the last one's death");
+}
+
 static void await_sound_links(unsigned sick)
 {
     for (uint64_t until_ns = world.now_ns + SICK_WAIT_NS;
@@ -183,6 +206,8 @@ void recovery_rate_run(void)
     bool leads = sick_leader(SICK_LOG) == (int)sick;
     if (draw.sick_then == THEN_LEADER_DIES)
         kill_leader(leader, sick);
+    if (draw.sick_far)
+        kill_leader_beside_far_voter(leader);
     sickness_end();
     if (draw.sick_then == THEN_RELAY_DIES) { /* before the mended link is rated as good */
         sickness_begin(SICK_DEAD, (leader + 2) % cluster.count, leader);
@@ -192,7 +217,7 @@ void recovery_rate_run(void)
                 world_fail("FT4", "the death of a relay that is not needed deposes the leader");
         }
     }
-    if (draw.sickness != SICK_DEAD && draw.sick_then < THEN_LEADER_DIES) {
+    if (draw.sickness != SICK_DEAD && !draw.sick_far && draw.sick_then < THEN_LEADER_DIES) {
         await_preferred_leaders("after the fault");
         await_sound_links(sick);
     }
