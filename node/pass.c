@@ -328,7 +328,7 @@ static unsigned pass_log(struct node_worker *worker, struct node_log *log, bool 
         tail_lead(&worker->requests, log);
     } else {
         if (worker->env.now_ns >= log->core.election_deadline_ns)
-            campaign_review_timeout(log);
+            fitness_review_timeout(log);
         log_nak(log, worker->env.now_ns);
     }
     leat_core_hold(&log->core, log_hold_ns(log));

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Alone with the sources that they test; the others with all of a node.
-alone = {'catalogue': ['catalogue/catalogue', 'catalogue/tally'], 'replay': ['peer/replay'], 'held': ['common/held'],
+alone = {'handovers': ['log/leaders/balance', 'log/leaders/fitness'],
+  'catalogue': ['catalogue/catalogue', 'catalogue/tally'], 'replay': ['peer/replay'], 'held': ['common/held'],
   'lifecycle': ['lifecycle/lifecycle', 'catalogue/catalogue', 'catalogue/tally', 'common/held'], 'heartbeats': ['log/replicate/heartbeats', 'log/worker_logs', 'log/leaders/campaigns'],
   'absence': ['log/leaders/absence'], 'pages': [], 'probe': ['peer/probe'],
   'items': ['peer/items'], 'waits': ['txn/waits']}
@@ -26,8 +27,8 @@ wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram
   'waiting': ['-Wl,--wrap=worker_log'], 'gather': ['-Wl,--wrap=session_append'], 'part_fetch': ['-Wl,--wrap=leat_storage_read']}
 with_core = [node_dep.partial_dependency(compile_args: true, includes: true), replication_dep, base_dep]
 needs = {'lifecycle': node_dep, 'heartbeats': with_core, 'absence': with_core,
-  'probe': with_core, 'items': with_core, 'waits': with_core}
-foreach name : ['catalogue', 'resend', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'preferred_racks', 'pool', 'forced', 'forks', 'topics', 'reassembly', 'repair', 'cut', 'dispatch', 'rounds', 'sparse', 'trims', 'segments', 'waits', 'waiting', 'membership']
+  'probe': with_core, 'items': with_core, 'waits': with_core, 'handovers': with_core}
+foreach name : ['catalogue', 'resend', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'preferred_racks', 'pool', 'forced', 'forks', 'topics', 'reassembly', 'repair', 'cut', 'dispatch', 'rounds', 'sparse', 'trims', 'segments', 'waits', 'waiting', 'membership', 'handovers', 'catch_up']
   sources = ['test_' + name + '.c']
   foreach source : alone.get(name, [])
     sources += '../../node/' + source + '.c'

@@ -3,7 +3,6 @@
  * See campaigns.h.
  */
 #include "base/compare.h"
-#include "fitness.h"
 #include "logs.h"
 
 #define ROUND_TRIPS 8u /* that an election takes, with its writes */
@@ -42,29 +41,6 @@ void campaign_adapt(struct node_log *log)
     log->core.config.retransmit_ns = config->heartbeat_ns / 4 + 3 * round_trip_ns;
     log->core.config.election_min_ns = config->election_min_ns + more_ns / 2;
     log->core.config.election_max_ns = config->election_max_ns + more_ns;
-}
-
-/* EL5. An answer to an earlier attempt does not count, so a distant voter's would never do. */
-static void campaign_await_answers(struct node_log *log)
-{
-    struct leat_core *core = &log->core;
-    uint64_t now_ns = log->env->now_ns, until_ns = 0;
-    for (uint64_t left = fitness_candidates(log); left != 0;) {
-        unsigned member = leat_member_take(&left);
-        uint64_t way_ns = monitor_wait_ns(monitor_way(log->peers, log->env->self, member));
-        if (!core->peers[member].vote_answered)
-            until_ns = larger(until_ns, core->candidacy_ns + 2 * way_ns);
-    }
-    if (until_ns > now_ns)
-        leat_core_excuse(core, now_ns, until_ns - core->election_deadline_ns);
-}
-
-__attribute__((noinline)) void campaign_review_timeout(struct node_log *log)
-{
-    if (log->core.role == LEAT_FOLLOWER)
-        fitness_defer_campaign(log);
-    else
-        campaign_await_answers(log);
 }
 
 static bool campaign_is_over(const struct log_table *logs, const struct campaign *campaign)

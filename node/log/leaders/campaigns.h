@@ -32,9 +32,6 @@ uint64_t campaign_delay_ns(struct node_log *log);
  * wake each other, and ask again each time. */
 bool campaign_may_ask(struct node_log *log);
 
-/* The election timeout has passed. It is extended for a better voter, or for answers in flight. */
-void campaign_review_timeout(struct node_log *log);
-
 /* Of a heartbeat. */
 void campaigns_note_round_trip(struct log_table *logs, uint64_t round_trip_ns);
 /* Stretches a waking log's timers by the round trip, so that long queues cause no further load. */

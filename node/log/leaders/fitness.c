@@ -284,7 +284,7 @@ static struct fitness fitness_as_successor(const struct node_log *log, unsigned 
 
 /* FT8. The delay is bounded, because this replica may be the only one that can win. It includes
  * the time in which the better voter can be elected. */
-void fitness_defer_campaign(struct node_log *log)
+static void fitness_defer_campaign(struct node_log *log)
 {
     struct leat_core *core = &log->core;
     const struct leat_config *config = log->env->config;
@@ -311,4 +311,27 @@ void fitness_defer_campaign(struct node_log *log)
         return;
     leat_core_excuse(core, now_ns, now_ns - core->election_deadline_ns + config->election_min_ns);
     leat_core_miss_leader(core);
+}
+
+/* EL5. An answer to an earlier attempt does not count, so a distant voter's would never do. */
+static void fitness_await_answers(struct node_log *log)
+{
+    struct leat_core *core = &log->core;
+    uint64_t now_ns = log->env->now_ns, until_ns = 0;
+    for (uint64_t left = fitness_candidates(log); left != 0;) {
+        unsigned member = leat_member_take(&left);
+        uint64_t way_ns = monitor_wait_ns(monitor_way(log->peers, log->env->self, member));
+        if (!core->peers[member].vote_answered)
+            until_ns = larger(until_ns, core->candidacy_ns + 2 * way_ns);
+    }
+    if (until_ns > now_ns)
+        leat_core_excuse(core, now_ns, until_ns - core->election_deadline_ns);
+}
+
+__attribute__((noinline)) void fitness_review_timeout(struct node_log *log)
+{
+    if (log->core.role == LEAT_FOLLOWER)
+        fitness_defer_campaign(log);
+    else
+        fitness_await_answers(log);
 }

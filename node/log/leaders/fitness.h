@@ -66,7 +66,8 @@ uint64_t fitness_candidates(const struct node_log *log);
 uint64_t fitness_choose(const struct node_log *log, uint64_t among);
 /* enum leat_wire_fitness_flag, of the voter's worker that hosts the log. */
 uint32_t fitness_flags(const struct node_log *log, unsigned member);
-/* For a follower whose election timeout has passed: it waits if a better voter could win. */
-void fitness_defer_campaign(struct node_log *log);
+/* The election timeout has passed. A follower waits on if a better voter could win (FT8), and a
+ * candidate if an answer may be in flight (EL5). */
+void fitness_review_timeout(struct node_log *log);
 
 #endif
