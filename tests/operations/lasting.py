@@ -4,15 +4,19 @@ import os
 import re
 import subprocess
 import sys
+import types
 
 from subjects import TIMEOUT, Subject, base_of, records
 from cluster import BUILD, PATIENCE, check
 from members import MIB, ask, run, until
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "bindings"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "apps", "service"))
+from traders import Traders  # noqa: E402 (it sets the import path)
 from binding import Driver, same  # noqa: E402
 
 TALLY = os.path.join(BUILD, "tests", "apps", "service", "tally")
+ECHO = os.path.join(BUILD, "tests", "apps", "service", "echo")
+HOUR_SECONDS = 3600
 
 
 class Keyed(Subject):
@@ -69,10 +73,16 @@ class Service(Keyed):
         run(self.site.node, "service", "create", self.service, "--segment", "4MiB", "--snapshot-bytes", "1MiB",
             "--retention-bytes", "8MiB", "--output-retention-bytes", "8MiB")
 
+    def command(self):
+        return TALLY, self.service, "1"
+
     def serve(self, node):
-        process = subprocess.Popen([TALLY, self.service, "1"], env={"LEAT_SOCKET": node.socket})
+        process = subprocess.Popen(self.command(), env={"LEAT_SOCKET": node.socket}, stdout=subprocess.DEVNULL)
         node.cluster.helpers.append(process)
         return process
+
+    def hang_up(self):
+        """Before a forced recovery, which ends every session."""
 
     def write(self, numbers):
         return run(self.site.caller, "service", "call", self.service, f"tell {numbers[0]} {'x' * 2000}", *TIMEOUT,
@@ -99,10 +109,14 @@ class Session(Service):
 
     def open(self):
         self.caller, self.opened_at = Driver(self.site.node.cluster, TALLY), self.site
-        self.caller("open", self.site.node.socket, self.service, self.name, int(60_000 * PATIENCE), 3600_000,
+        self.caller("open", self.site.node.socket, self.service, self.name, int(60_000 * PATIENCE), 1000 * HOUR_SECONDS,
                     *self.options())
         self.total = int(self.caller("call", "add 0")[0])
         check(self.total >= self.calls * (max(self.acknowledged, default=-1) + 1), f"the {self.name} has lost calls")
+
+    def hang_up(self):
+        self.caller.process.kill()
+        self.opened_at = None
 
     def write(self, numbers):
         if self.opened_at is not self.site:
@@ -127,3 +141,65 @@ class RemoteSession(Session):
 
     def options(self):
         return ["gateways=" + ",".join(f"127.0.0.1:{gateway.port}" for gateway in self.site.grpc)]
+
+
+class Crowd(Service):
+    """Many remote sessions of one caller. In a write, each makes a call, and checks its reply and its event.
+
+    Most sessions last for the whole run. A second caller opens the others in each round, and closes them.
+    """
+    service, regulars, visitors = "crowd", 800, 200
+    pause_seconds = 0.5
+
+    def __init__(self, site):
+        super().__init__(site)
+        self.caller = self.visiting = self.opened_at = None
+        self.replies = 0  # that the regulars have got
+        self.foreign = set()  # the sessions that a backup or a drill has from the main site
+
+    def command(self):
+        return ECHO, "serve", self.service, "runs"
+
+    def open(self, count, gateways):
+        node = self.site.node
+        traders = Traders(types.SimpleNamespace(name=self.service, node=node, cluster=node.cluster), *gateways)
+        traders("expire", HOUR_SECONDS)
+        traders("open", count)
+        return traders
+
+    def hang_up(self):
+        self.caller.close()
+        self.opened_at = None
+
+    def sessions(self):
+        """How many calls each has made."""
+        rows = ask(self.site.node, "service", "sessions", self.service)["sessions"]
+        return {row["session"]: row["calls"] for row in rows}
+
+    def write(self, numbers):
+        """The visitors prefer the first node's gateway, whose memory is judged."""
+        if self.opened_at is not self.site:
+            self.foreign = set(self.sessions())
+            if self.foreign:  # until they expire, they count towards this user's 1,024
+                self.regulars, self.visitors = 16, 4
+            self.caller, self.opened_at = self.open(self.regulars, self.site.grpc), self.site
+        self.visiting = self.visiting or self.open(self.visitors, self.site.grpc[::-1])
+        for traders in self.caller, self.visiting:
+            traders.begin("call", 1, "events")
+        self.replies = self.caller.report()["replies"]
+        self.visiting.report()
+        return True
+
+    def stop(self):
+        super().stop()
+        if self.visiting:
+            self.visiting.close()
+            self.visiting = None
+
+    def verify(self, site, promise):
+        """The service has exactly the regulars' sessions, and has applied each of their calls once."""
+        def calls():
+            return [count for session, count in self.sessions().items() if session not in self.foreign]
+        regulars = self.regulars if self.opened_at else 0
+        until(lambda: len(calls()) == regulars, f"the {self.name} to have {regulars} sessions")
+        same(set(calls()), {self.replies // self.regulars} if regulars else set(), "the calls of each session")

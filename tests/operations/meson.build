@@ -8,9 +8,10 @@ foreach name, row : {'operations, every action': [['--load', 'subjects', '--seed
     depends: [apps_depends, leat_kafka, leat_keeper, leat_kv, leat_sql, pipeline_stage],
     env: apps_env, protocol: 'tap', timeout: 600, priority: 6, suite: ['system', 'unsanitized'] + row[1])
 endforeach
+mixed_depends = [apps_depends, leat_kafka, leat_keeper, leat_kv, leat_sql, leat_grpc, ledger, tally, service_echo, traders]
 test('operations, mixed load', find_program('test_endurance.py'),
-  depends: [apps_depends, leat_kafka, leat_keeper, leat_kv, leat_sql, leat_grpc, ledger, tally],
-  env: apps_env, protocol: 'tap', timeout: 1200, priority: 6, suite: ['system', 'unsanitized', 'slow'])
+  depends: mixed_depends,
+  env: apps_env, protocol: 'tap', timeout: 2400, priority: 6, suite: ['system', 'unsanitized', 'slow'])
 test('operations, endurance', find_program('test_endurance.py'), args: ['--minutes', '30'], is_parallel: false,
-  depends: [apps_depends, leat_kafka, leat_keeper, leat_kv, leat_sql, leat_grpc, ledger, tally],
-  env: apps_env, protocol: 'tap', timeout: 3600, suite: ['system', 'unsanitized', 'slow', 'endurance'])
+  depends: mixed_depends,
+  env: apps_env, protocol: 'tap', timeout: 5400, suite: ['system', 'unsanitized', 'slow', 'endurance'])

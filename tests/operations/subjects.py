@@ -18,7 +18,6 @@ from gateways import check  # noqa: E402
 from members import ask, create, run, until  # noqa: E402
 from resp import Client, Error  # noqa: E402
 
-PAUSE_SECONDS = 0.1  # between two writes: the load's rate
 TIMEOUT = "--timeout", "5s"
 
 # What a subject must hold from some moment on, and what its consumer must not get again.
@@ -43,6 +42,7 @@ class Subject:
     """
 
     batch = 1
+    pause_seconds = 0.1  # between two writes: the load's rate
 
     def __init__(self, site):
         self.site, self.name = site, type(self).__name__.lower()
@@ -63,7 +63,7 @@ class Subject:
 
     def keep_writing(self):
         try:
-            while not self.stopping.wait(PAUSE_SECONDS):
+            while not self.stopping.wait(self.pause_seconds):
                 numbers = range(self.next, self.next + self.batch)
                 self.next += self.batch
                 if self.write(numbers):
@@ -71,9 +71,9 @@ class Subject:
         except Exception:
             self.crash = traceback.format_exc()
 
-    def advances(self):
-        """A write that begins after this call is acknowledged."""
-        begun = self.next
+    def advances(self, begun=None):
+        """A write is acknowledged that begins after this call, or after `next` was `begun`."""
+        begun = self.next if begun is None else begun
         until(lambda: self.crash or max(self.acknowledged, default=-1) >= begun, f"a write to the {self.name}")
         check(not self.crash, self.crash)
 

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * One caller with many sessions of echo.c's service, for tests/apps/grpc/test_many_sessions.py.
+ * One caller with many sessions of echo.c's service, driven by traders.py.
  *
  *     traders NAME poll|descriptor logged|direct [GATEWAYS]
  *
  * It takes one order from each line of its input, and answers with a line of JSON.
  *
  *     open COUNT [logins]    further sessions. Session N has the login userN
+ *     expire SECONDS         the timeout of the sessions that it opens from now on
  *     call ROUNDS [events]   each session makes that many calls, one at a time
  *     load                   the same with events, until the next line, which it answers too
  *     burst COUNT            offers that many calls, and does not poll
@@ -45,6 +46,7 @@ static struct leat_caller *caller;
 static struct trader traders[TRADERS_MAX];
 static unsigned count, open_count;
 static uint64_t unanswered, replies_taken, replies_logged, events_taken, outages, frames;
+static uint64_t session_timeout_ns;
 static bool wants_events, uses_descriptor;
 
 static void require(bool holds, const char *why)
@@ -138,6 +140,7 @@ static void open_sessions(unsigned more, bool has_logins)
         snprintf(password, sizeof(password), "%s's secret", user);
         const struct leat_session_options options = {.size = sizeof(options),
                                                      .label = user,
+                                                     .session_timeout_ns = session_timeout_ns,
                                                      .user = has_logins ? user : NULL,
                                                      .password = has_logins ? password : NULL,
                                                      .context = count};
@@ -190,6 +193,8 @@ static void obey(const char *verb, unsigned number, const char *word)
     wants_events = strcmp(verb, "call") != 0 || has_word;
     if (strcmp(verb, "open") == 0) {
         open_sessions(number, has_word);
+    } else if (strcmp(verb, "expire") == 0) {
+        session_timeout_ns = number * SECOND;
     } else if (strcmp(verb, "call") == 0 || strcmp(verb, "load") == 0) {
         make_calls(number);
     } else if (strcmp(verb, "burst") == 0) {

@@ -94,21 +94,23 @@ def found(cluster: Cluster) -> Main:
     return Main(cluster, cluster.dir)
 
 
-def start_recovered(nodes: Sequence[Node], lost: Iterable[int]) -> dict[str, Any]:
+def start_recovered(nodes: Sequence[Node], lost: Iterable[int], clients: Sequence[Node] = ()) -> dict[str, Any]:
     """Returns the plan's rows by log name. Health has to wait for the services and keepers."""
     paths = reports(nodes)
     plans = [json.loads(recover(node, "--lost", ",".join(map(str, lost)), *paths, "--yes", "--json")) for node in nodes]
     check(all(plan == plans[0] and plan["stored"] for plan in plans), f"one plan: {plans}")
     for node in nodes:
         node.start()
+    ids = sorted(each.id for each in (*nodes, *clients))
     for node in nodes:
         node.answer()
-        until(lambda: list(states(node)) == [each.id for each in nodes], f"node {node.id} to apply the plan")
+        until(lambda: list(states(node)) == ids, f"node {node.id} to apply the plan")
     return {row["name"]: row for row in plans[0]["logs"]}
 
 
 class Standby:
     """Hosts that each follow the main site."""
+    interval = "100ms"
 
     def __init__(self, cluster: Cluster, main: Main, ids: Sequence[int]) -> None:
         self.cluster, self.main = cluster, main
@@ -123,7 +125,7 @@ class Standby:
         servers = ",".join(self.main.addresses)
         with open(Path(self.cluster.dir, f"follow{node.id}.log"), "ab") as log:
             self.followers[node] = subprocess.Popen(
-                [LEAT, "standby", "follow", "--config", node.config, "--from", servers, "--interval", "100ms"],
+                [LEAT, "standby", "follow", "--config", node.config, "--from", servers, "--interval", self.interval],
                 stderr=log)
         self.cluster.helpers.append(self.followers[node])
 

@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Judges whether a series of samples levels off."""
+import contextlib
+import itertools
+import random
+import statistics
+
+from cluster import Failure, check
+
+GROWTH_MAX = 1.1  # from the highest sample of the middle third to the median of the last
+STEADY_RISE_MAX = 0.05  # over the last two thirds, as a share of their median
+NOISE_FACTOR = 4  # a rise must also be this many times the usual change between two rounds
+ROUNDS_TO_JUDGE = 60
+
+
+def slope(values):
+    """Per round. It is the median over all pairs, so a few spikes do not move it."""
+    return statistics.median((b - a) / (j - i) for (i, a), (j, b) in itertools.combinations(enumerate(values), 2))
+
+
+def rises_steadily(middle, last):
+    """It rises within both thirds and between them. A step does only one or two of these."""
+    both = middle + last
+    least = min(slope(middle), slope(last), 2 * (statistics.median(last) - statistics.median(middle)) / len(both))
+    noise = statistics.median(abs(b - a - least) for a, b in zip(both, both[1:]))
+    return least * len(both) > max(STEADY_RISE_MAX * statistics.median(both), NOISE_FACTOR * noise)
+
+
+def thirds(samples):
+    """Each name's values, in three parts."""
+    third = len(samples) // 3
+    parts = samples[:third], samples[third:-third], samples[-third:]
+    return {name: [[each[name] for each in part] for part in parts] for name in samples[0]} if third else {}
+
+
+def print_medians(samples):
+    for name, parts in thirds(samples).items():
+        print(f"# {name}, the median of each third:", *map(statistics.median_low, parts))
+
+
+def judge(samples):
+    if len(samples) < ROUNDS_TO_JUDGE:
+        print(f"# growth is judged only from {ROUNDS_TO_JUDGE} rounds on")
+        return
+    growing = {name: first + middle + last for name, (first, middle, last) in thirds(samples).items()
+               if statistics.median(last) > GROWTH_MAX * max(middle) or rises_steadily(middle, last)}
+    check(not growing, f"these still grow: {growing}")
+
+
+def check_judge():
+    """Made-up samples, which `judge` must tell apart."""
+    def passes(value_in):
+        with contextlib.suppress(Failure):
+            judge([{"made up": value_in(at)} for at in range(ROUNDS_TO_JUDGE)])
+            return True
+        return False
+
+    rng = random.Random(1)
+    leaks = {"a steady leak": lambda at: 1000 + 3 * at,
+             "a leak under noise": lambda at: 1000 + 10 * at + rng.randint(-30, 30),
+             "a leak with one spike": lambda at: 5000 if at == 30 else 1000 + 10 * at,
+             "a descriptor in every fourth round": lambda at: 40 + at // 4}
+    bounded = {"noise": lambda at: 1000 + rng.randint(-100, 100),
+               "a bounded cache": lambda at: rng.randint(23, 48),
+               "a cache that fills and is emptied": lambda at: 23 + at % 26,
+               "a slope that levels off": lambda at: 100 + 5 * min(at, 35),
+               "a step that levels off": lambda at: (1000 if at < 35 else 1500) + rng.randint(-5, 5)}
+    for _ in range(20):
+        passed = [name for name, value_in in (leaks | bounded).items() if passes(value_in)]
+        check(passed == list(bounded), f"the judge passes {passed}")
