@@ -99,10 +99,15 @@ def replace(rack, rng):
 
 def fill(rack, rng):
     """Health names the disk, the other replicas take the writes, and reads continue on the full node."""
-    node = rng.choice(rack.others())
-    rack.disks[node].fill()
-    until(lambda: run(rack.home, "health", code=None).returncode == 1, "health to fail")
-    until(lambda: node.id in problems(rack.home).get("disk_full", []), "health to name the disk")
+    def while_full(condition, what):
+        """A trim frees space, so the filler must take that too."""
+        until(lambda: rack.disks[node].fill() or condition(), f"{what} of node {node.id}")
+
+    # Only a node that needs a new segment notices, so it must have a log that grows.
+    growing = placement(rack.home, "events")["replicas"]
+    node = rng.choice([node for node in rack.others() if node.id in growing])
+    while_full(lambda: run(rack.home, "health", code=None).returncode == 1, "health to fail for the disk")
+    while_full(lambda: node.id in problems(rack.home).get("disk_full", []), "health to name the disk")
     rack.load_advances()
     run(node, "tail", "default")
     rack.disks[node].make_room()
