@@ -146,8 +146,10 @@ def recover(rack, rng):
 
 
 def crash_client(rack, _rng):
+    """The gateway dies first. If it outlived a service's process, it would fail the queries which that had."""
     node = rack.site.caller
-    for process in *rack.servers[node].values(), rack.site.grpc[0]:
+    rack.site.grpc[0].kill()
+    for process in rack.servers[node].values():
         process.kill()
     node.power_cut()
     rack.kafka.await_turns("without the client node", 3)
