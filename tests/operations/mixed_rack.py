@@ -129,7 +129,7 @@ class MixedRack(Rack):
         return next(gateway for gateway in self.brokers.gateways if gateway.node is node)
 
     def begin_load(self):
-        self.kafka, self.native = KafkaLoad(self.brokers), NativeLoad([self.home], [self.log], rate=1000)
+        self.kafka, self.native = KafkaLoad(self.brokers), NativeLoad([self.home], [self.log], rate=2000)
         for subject in self.subjects:
             subject.start()
         self.load_advances()
