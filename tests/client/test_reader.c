@@ -227,9 +227,14 @@ static void goes_on_behind_a_repair(uint64_t at, uint64_t good, enum leat_ack le
     struct leat_record record;
     uint64_t began_ns = fake_now_ns();
     int rc = leat_reader_wait(reader, 0, &record);
-    assert_int_equal(rc, LEAT_EVERIFYING);
-    while (rc == LEAT_EVERIFYING && fake_now_ns() < began_ns + 30 * SECOND)
+    bool was_verifying = false;
+    /* Each call asks for the file again, and ends with ENONODE if the node answers too late. */
+    while ((rc == LEAT_EVERIFYING || rc == LEAT_ENONODE) &&
+           fake_now_ns() < began_ns + 30 * SECOND) {
+        was_verifying |= rc == LEAT_EVERIFYING;
         rc = leat_reader_wait(reader, 0, &record);
+    }
+    assert_true(was_verifying);
     assert_int_equal(rc, LEAT_ECORRUPT);
     assert_true(fake_now_ns() >= began_ns + 2 * SECOND);
     assert_int_equal(rename(whole, path), 0);
