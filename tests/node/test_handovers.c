@@ -247,6 +247,15 @@ static void a_hung_disk_is_not_left_during_an_outage(void **state)
     assert_int_equal(successor_of_hung_disk(), HOST);
 }
 
+static void a_sleeping_log_leaves_a_hung_disk_when_its_host_is_forgotten(void **state)
+{
+    (void)state;
+    env.disk.hangs = true;
+    env.disk.write_us = 1500000;
+    assert_int_equal(successor_after(20, leat_member_bit(SELF)), NOBODY);
+    assert_int_not_equal(successor_after(16, 0), NOBODY);
+}
+
 static void a_stuck_disk_with_a_full_arena_is_left_for_any_voter(void **state)
 {
     (void)state;
@@ -280,6 +289,7 @@ int main(void)
         cmocka_unit_test_setup(either_end_can_call_a_way_troubled, setup),
         cmocka_unit_test_setup(a_troubled_voter_is_no_successor_however_fast, setup),
         cmocka_unit_test_setup(a_hung_disk_is_not_left_during_an_outage, setup),
+        cmocka_unit_test_setup(a_sleeping_log_leaves_a_hung_disk_when_its_host_is_forgotten, setup),
         cmocka_unit_test_setup(a_stuck_disk_with_a_full_arena_is_left_for_any_voter, setup),
         cmocka_unit_test_setup(the_balancer_waits_for_the_disks_of_both_leaders, setup),
     };

@@ -330,9 +330,13 @@ bool balance_visit(struct log_table *logs, uint32_t index)
     struct node_log *log = logs->all[index];
     if (logs->env->draining || logs->reigns[index].term == 0)
         return false;
+    balance_forget_hosts(log);
+    if (logs->env->disk.hangs && !log->active) { /* no pass looks at a log that sleeps */
+        heartbeat_catch_up(log);
+        balance_for_disk(log);
+    }
     if (!leat_core_may_append(&log->core))
         return true;
-    balance_forget_hosts(log);
     enum fitness_rank own = fitness_rank(log, logs->env->self);
     if (own == FITNESS_DRAINED)
         balance_drain(log);
