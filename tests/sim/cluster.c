@@ -247,21 +247,23 @@ void cluster_remove(struct sim_node *node)
 void cluster_relist(struct sim_node *node)
 {
     struct leat_config *config = &node->config;
-    uint32_t count = config->node_count;
-    bool has_moved = false;
-    for (uint32_t i = 0; i < count; i++) {
-        const struct leat_node_row *row = roster_row(config->nodes[i].id - 1);
-        if (!row || row->node_id == config->node_id || row->address.ipv4 == config->nodes[i].ipv4)
-            continue;
-        config->nodes[i].ipv4 = row->address.ipv4;
-        has_moved = true;
+    bool has_changed = false;
+    for (uint32_t id = 1, at = 0; id <= cluster.count; id++) {
+        const struct leat_node_row *row = roster_row(id - 1);
+        struct leat_config_node *entry = &config->nodes[at];
+        if (at == config->node_count || entry->id != id) {
+            if (!row)
+                continue;
+            memmove(entry + 1, entry, (config->node_count++ - at) * sizeof(*entry));
+            *entry = (struct leat_config_node){.id = id};
+        }
+        at++;
+        if (row && id != config->node_id && entry->ipv4 != row->address.ipv4) {
+            entry->ipv4 = row->address.ipv4;
+            has_changed = true;
+        }
     }
-    for (unsigned i = config->nodes[count - 1].id; i < cluster.count; i++) {
-        if (roster_row(i))
-            config->nodes[config->node_count++] =
-                (struct leat_config_node){.id = i + 1, .ipv4 = roster_row(i)->address.ipv4};
-    }
-    if ((has_moved || config->node_count > count) && cluster_kill(node))
+    if (has_changed && cluster_kill(node))
         cluster.refiled_ns = world.now_ns;
 }
 
