@@ -265,16 +265,17 @@ static int take_command(struct live *live)
 {
     struct machine *machine = &live->server.first;
     const struct progress *progress = &machine->progress;
-    int rc = LEAT_OK;
+    int rc;
     if (!live->commands.reader) {
         if (!leat_state(live->client, LEAT_STATE_ATTACHED))
             return LEAT_OK;
         live->reading = progress->offset == 0 ? READING_BEHIND : READING_UNVERIFIED;
         rc = cursor_open(&live->commands, live->client, live->command_log,
                          progress->offset - (progress->offset > 0), LEAT_ACK_DURABLE);
+        if (rc != LEAT_OK) /* this EAGAIN is not the log's end: the node has not answered yet */
+            return live_reader_failed(live, &live->commands, rc);
     }
-    if (rc == LEAT_OK)
-        rc = cursor_command(&live->commands, progress->format, &machine->command);
+    rc = cursor_command(&live->commands, progress->format, &machine->command);
     bool is_verified = live->reading != READING_UNVERIFIED;
     if (rc != LEAT_OK) {
         enum reading now = rc == LEAT_EAGAIN ? READING_AT_END : READING_BEHIND;

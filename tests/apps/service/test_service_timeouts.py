@@ -2,17 +2,19 @@
 """Each function and command that takes a timeout keeps it. timeouts.c has the table of the functions."""
 import contextlib
 import os
+import socket
+import struct
 import subprocess
 import time
 
 from rig import Service, check, main, nodes, run, same, until
 from cluster import BUILD
-from control_relay import Relay
-from members import ask
+from control_relay import KIND_AT, LOG, Relay
+from members import ask, placement
 
 # For a timeout of 100 ms. It is below the shortest patience that an inner wait has, which is one second.
 LONGEST_MS = 900
-CLUSTER_REQUEST = 16  # base/local/control.h
+ATTACH_REQUEST, CLUSTER_REQUEST, LOG_AT = 1, 16, 8  # base/local/control.h
 CHANGES = ["node drain 1", "node remove 3", "log move default --to 1"]
 COMMANDS = [
     "append", "append --topic t --key k", "txn", "fence default 2", "log create new", "log create new --replicas 3",
@@ -113,5 +115,36 @@ def a_late_renewal_counts(node):
         same(call("wait"), "LEAT_OK", "a read that cannot renew again")
 
 
+class HidingRelay(Relay):
+    """Only the first client, which is a process's agent, gets an answer when it asks for the arena of `log`."""
+
+    def __init__(self, node, log):
+        super().__init__(node)
+        self.log, self.first, self.hidden = log, None, 0
+
+    def forward(self, end):
+        with contextlib.suppress(ConnectionError, struct.error):
+            head = end.recv(LOG_AT + 4, socket.MSG_PEEK)
+            log, = struct.unpack_from("<I", head, LOG_AT)
+            if head[KIND_AT] == ATTACH_REQUEST:
+                self.first = self.first or end
+            if (head[KIND_AT], log) == (LOG, self.log) and self.first not in (end, self.ends[end]):
+                self.hidden += 1
+                end.recv(1)
+                return
+        super().forward(end)
+
+
+def a_new_process_waits_for_its_commands(cluster):
+    """The node does not answer the request for their log, so the process cannot open its reader."""
+    service = Service(cluster)
+    relay = HidingRelay(service.node, placement(service.node, f"{service.name}.in.0")["id"])
+    with relay.front() as front:
+        calls = start_calls(front, service.name, "serve")
+        until(lambda: relay.hidden >= 2 or calls.poll() is not None, "the process to ask again")
+        judge(timed_calls(calls))
+
+
 if __name__ == "__main__":
-    main((without_a_majority, nodes()), (with_a_silent_node, nodes(1)))
+    main((without_a_majority, nodes()), (with_a_silent_node, nodes(1)),
+         (a_new_process_waits_for_its_commands, nodes(1)))

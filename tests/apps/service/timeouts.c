@@ -5,7 +5,10 @@
  * the end of stdin. It then prints each call's milliseconds, its result and its source text.
  *
  * timeouts SOCKET: a group's member makes one call for each line of stdin, "renew" or "wait".
+ *
+ * timeouts SOCKET SERVICE serve: serves until the end of stdin, and prints its longest call.
  */
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -15,6 +18,7 @@
 #include "leat/caller.h"
 #include "leat/channel.h"
 #include "leat/group.h"
+#include "leat/server.h"
 #include "leat/stream.h"
 #include "leat/topic.h"
 #include "leat/txn.h"
@@ -244,15 +248,38 @@ static int member_run(struct handles *own)
     return 0;
 }
 
+static int server_run(void)
+{
+    const struct leat_server_options options = {.size = sizeof(options),
+                                                .flags = LEAT_SERVER_NO_SNAPSHOTS,
+                                                .socket = path,
+                                                .name = service};
+    struct leat_server *server;
+    struct leat_input input;
+    uint64_t longest_ms = 0;
+    must(leat_server_open(&options, &server), "server");
+    while (poll(&(struct pollfd){.fd = 0, .events = POLLIN}, 1, 0) == 0) {
+        uint64_t began_ms = now_ms();
+        must(leat_server_next(server, TIMEOUT, &input), "next");
+        uint64_t took_ms = now_ms() - began_ms;
+        longest_ms = took_ms > longest_ms ? took_ms : longest_ms;
+    }
+    printf("%u leat_server_next\n", (unsigned)longest_ms);
+    leat_server_close(server);
+    return 0;
+}
+
 int main(int count, char **arguments)
 {
     static struct handles all[CALL_COUNT];
-    if (count != 2 && count != 3)
+    if (count < 2 || count > 4)
         return 2;
     path = arguments[1];
     service = arguments[2];
     if (!service)
         return member_run(all);
+    if (count == 4)
+        return server_run();
     for (size_t i = 0; i < CALL_COUNT; i++) {
         attach(&all[i]);
         preparations[i](&all[i]);
