@@ -149,11 +149,18 @@ class Session:
         self.requests.put(None)
         return self
 
-    def take(self, kind):
+    def receive(self):
         response = next(self.responses)
-        same(response.WhichOneof("kind"), kind, f"the kind of {response}")
         check(response.position >= self.position, f"the position went back from {self.position}: {response}")
         self.position = response.position
+        return response
+
+    def take(self, kind):
+        """Passes over responses with only a position, which an open stream gets while its calls are held back."""
+        response = self.receive()
+        while kind not in (None, "opened") and not response.WhichOneof("kind"):
+            response = self.receive()
+        same(response.WhichOneof("kind"), kind, f"the kind of {response}")
         return kind and getattr(response, kind)
 
     def opened(self, last_number=0):
