@@ -52,9 +52,14 @@ def the_timed_report_has_its_parts(folder: str) -> None:
     if len(os.sched_getaffinity(0)) < 2:
         raise tap.Skip("needs two CPUs")
     report = report_of(folder, "--rounds", "1")
-    for section, rows in {"median_ns": 5, "ratio_to_floor": 3, "ratio_to_no_idle_clients": 1, "append_hops_ns": 6,
-                          "call_hops_ns": 9}.items():
+    for section, rows in {"median_ns": 5, "append_hops_ns": 6, "call_hops_ns": 9}.items():
         assert len(report[section]) == rows and all(value > 0 for value in report[section].values()), report[section]
+    # A ratio is rounded to hundredths, so it is 0 if other work has made its base slow enough.
+    medians = report["median_ns"]
+    for section, rows, base in ("ratio_to_floor", 3, "floor"), ("ratio_to_no_idle_clients", 1, "replicated append"):
+        assert len(report[section]) == rows, report[section]
+        for row, ratio in report[section].items():
+            assert round(100 * ratio) == (100 * medians[row] + medians[base] // 2) // medians[base], (row, report)
     assert "idle" in report["pass_median_ns"] and report["pass_median_ns"].keys() == report["pass_longest_ns"].keys()
     assert all(word in report["left_out"] for word in ("wire", "card", "disk")), report["left_out"]
 
