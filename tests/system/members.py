@@ -247,6 +247,7 @@ def conclude(cluster):
     """The cluster is healthy, every replica has every acknowledged record once and in order, and the
     replicas' files are equal."""
     first = cluster.running()[0]
+    first.answer()
     run(first, "node", "wait")
     healthy(first)
     logs = {row["id"]: [by_id(cluster, i) for i in row["replicas"]] for row in view(first)["logs"]}
