@@ -2,6 +2,7 @@
  *
  * leat-keeper(8): options, signals and the loop (keeper.h).
  */
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -141,6 +142,9 @@ int main(int count, char **arguments)
         return exit_code;
     keeper.memory_bytes = memory_mib << 20;
     keeper.bytes_per_s = rate_mib << 20;
+    /* By default, glibc moves segments and catalogues to the heap after the first free(). Each
+     * thread's heap would then keep the most that it has ever held. */
+    (void)mallopt(M_MMAP_THRESHOLD, 512 << 10);
     leat_stderr_start();
     sigemptyset(&signals);
     sigaddset(&signals, SIGTERM);

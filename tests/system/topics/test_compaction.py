@@ -180,6 +180,11 @@ def overdue_is_reported(cluster: Cluster) -> None:
     until(lambda: samples(host)["leat_uncompacted_partitions"] == 0, "the metric to fall")
 
 
+def private_bytes(process):
+    with open(f"/proc/{process.pid}/status", encoding="ascii") as status:
+        return int(status.read().split("RssAnon:")[1].split()[0]) << 10
+
+
 def the_keeper_works_by_itself(cluster):
     node = cluster.start()
     table = Table(node)
@@ -200,6 +205,7 @@ def the_keeper_works_by_itself(cluster):
     until(lambda: "leat_keeper_compactions_total 1\n" in get("metrics") and is_trimmed(node), "a compaction")
     table.verify(node)
     check(get("health") == "ok\n", get("health"))
+    until(lambda: private_bytes(process) < 6 * MIB, "the keeper to free the memory of its scrapes")
 
     process.terminate()
     check(process.wait(60 * PATIENCE) == 0, "the keeper's exit status")
