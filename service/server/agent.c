@@ -14,6 +14,7 @@
 #define STEP_NS    (2 * SECOND)
 #define TRIM_NS    (5 * SECOND)
 #define RING_BYTES (2u << 20)
+#define IN_FLIGHT  64u /* it awaits each append, and would slowly touch all of a larger table */
 
 static bool is_within_jump(const struct amendments *amendments, uint64_t offset, uint64_t *ret_end)
 {
@@ -154,7 +155,8 @@ int agent_open(struct agent *agent, struct leat_server *server,
                const struct leat_server_options *options)
 {
     struct store *store = &agent->store;
-    const struct leat_options attach = {.socket = options->socket, .ring_bytes = RING_BYTES};
+    const struct leat_options attach = {
+        .socket = options->socket, .ring_bytes = RING_BYTES, .in_flight_max = IN_FLIGHT};
     pthread_mutex_init(&agent->lock, NULL);
     agent->base_file = agent->taken.file = -1;
     agent->program_wake = server->wake;
