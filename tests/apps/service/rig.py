@@ -118,8 +118,8 @@ class Service:
             return done.returncode != 0 and all(part in (done.stdout + done.stderr).decode() for part in saying)
         until(says, f"leat health to say {saying}")
 
-    def start(self, node=None, version=1, fault="", language=None):
-        process = Tally(self.cluster, language or self.language, node or self.node, TALLY_FAULT=fault)
+    def start(self, node=None, version=1, fault="", language=None, **variables):
+        process = Tally(self.cluster, language or self.language, node or self.node, TALLY_FAULT=fault, **variables)
         process("serve", process.node.socket, self.name, version)
         return process
 

@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Direct replies on real nodes (SD1 to SD4). tests/service_sim has the races."""
 import itertools
+import os
 
 from rig import DIGEST, REPLY, RING_BEGIN, RING_END, Service, main, nodes, same, until, words
 from test_service_budgets import memory
 from test_service_counts import call, serve, start
+
+IS_SANITIZED = "LEAT_GATEWAYS" in os.environ
 
 
 def kinds(service, caller):
@@ -64,6 +67,16 @@ def a_process_frees_acknowledged_replies(cluster):
     until(lambda: memory(process.process, "RssAnon") < before + 25_000_000, "the process to free the replies")
 
 
+def a_quiet_process_frees_its_outbox(cluster):
+    service = Service(cluster)
+    process, caller = service.serve(MALLOC_MMAP_THRESHOLD_="262144"), service.caller()
+    caller("call", "zeros 1000000")  # for the other buffers
+    before = memory(process.process, "RssAnon")
+    caller("pipeline", 8, "zeros 1000000")
+    until(lambda: memory(process.process, "RssAnon") < before + 500_000 or IS_SANITIZED,
+          "the process to free its outbox")
+
+
 def a_replay_finds_a_wrong_direct_reply(cluster):
     service = Service(cluster)
     process, caller = service.serve(), service.caller(direct=True)
@@ -99,4 +112,5 @@ if __name__ == "__main__":
     main((replies_outlive_the_local_process, nodes()),
          *((test, nodes(1)) for test in (replies_can_be_larger_than_the_ring, a_replay_finds_a_wrong_direct_reply,
                                          an_answered_call_is_not_skipped, format_1_logs_the_replies,
-                                         a_process_frees_acknowledged_replies, a_forked_child_cannot_join_a_run)))
+                                         a_process_frees_acknowledged_replies, a_quiet_process_frees_its_outbox,
+                                         a_forked_child_cannot_join_a_run)))
