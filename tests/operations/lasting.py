@@ -17,6 +17,10 @@ from binding import Driver, same  # noqa: E402
 TALLY = os.path.join(BUILD, "tests", "apps", "service", "tally")
 ECHO = os.path.join(BUILD, "tests", "apps", "service", "echo")
 HOUR_SECONDS = 3600
+HASHED_COMMANDS = 16384  # a process keeps their hashes in a ring
+# By default, glibc keeps the pages of the largest outbox that a process has freed. With the pad, it clears a client's
+# tables at once, as it does by default.
+ALLOCATOR = {"MALLOC_MMAP_THRESHOLD_": str(MIB // 2), "MALLOC_TOP_PAD_": str(MIB)}
 
 
 class Keyed(Subject):
@@ -68,6 +72,7 @@ class Archive(Keyed):
 class Service(Keyed):
     """A call makes the service publish its number as an event. Each call has a session of its own."""
     service, topic = "tally", "tally.out"
+    filler_bytes = 800  # each service has another size, so that their segments end in different rounds
 
     def create(self):
         run(self.site.node, "service", "create", self.service, "--segment", "4MiB", "--snapshot-bytes", "1MiB",
@@ -77,9 +82,20 @@ class Service(Keyed):
         return TALLY, self.service, "1"
 
     def serve(self, node):
-        process = subprocess.Popen(self.command(), env={"LEAT_SOCKET": node.socket}, stdout=subprocess.DEVNULL)
+        process = subprocess.Popen(self.command(), env={"LEAT_SOCKET": node.socket, **ALLOCATOR},
+                                   stdout=subprocess.DEVNULL)
         node.cluster.helpers.append(process)
         return process
+
+    def fill(self):
+        """Takes the logs beyond their retention, and fills the ring of hashes. The load would need most of a run."""
+        node, at_once = self.site.node, 256
+        caller = Driver(node.cluster, TALLY)
+        caller("open", node.socket, self.service, "filler", int(60_000 * PATIENCE), 1000 * HOUR_SECONDS)
+        for _ in range(HASHED_COMMANDS // at_once):
+            caller("pipeline", at_once, "echo", "x" * self.filler_bytes)
+        caller("close")
+        caller.process.kill()
 
     def hang_up(self):
         """Before a forced recovery, which ends every session."""
@@ -130,14 +146,14 @@ class Session(Service):
 
 
 class DirectSession(Session):
-    service, topic = "direct", "direct.out"
+    service, topic, filler_bytes = "direct", "direct.out", 885
 
     def options(self):
         return ["direct"]
 
 
 class RemoteSession(Session):
-    service, topic = "remote", "remote.out"
+    service, topic, filler_bytes = "remote", "remote.out", 970
 
     def options(self):
         return ["gateways=" + ",".join(f"127.0.0.1:{gateway.port}" for gateway in self.site.grpc)]
@@ -159,6 +175,9 @@ class Crowd(Service):
 
     def command(self):
         return ECHO, "serve", self.service, "runs"
+
+    def fill(self):
+        """Its load does that within a few rounds."""
 
     def open(self, count, gateways):
         node = self.site.node

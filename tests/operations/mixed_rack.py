@@ -26,7 +26,8 @@ from standby_site import Servers, StandbySite  # noqa: E402
 
 NODES = 5
 LOSS_PERCENT = 1
-KAFKA_OPTIONS = "--unhealthy-ms", "2000", "--timeout-ms", "10000"
+KAFKA_OPTIONS = "--unhealthy-ms", "2000", "--timeout-ms", "10000", "--snapshot-bytes", "1MiB"
+KEEPER_OPTIONS = "--uploads", 1, "--downloads", 1  # each takes three descriptors at its first transfer
 LEASE_MS = 3000
 
 
@@ -58,7 +59,7 @@ class MixedRack(Rack):
         encryption.start(self.cluster)
         run(self.home, "node", "upgrade")
         self.brokers = leat(self.cluster, *KAFKA_OPTIONS, lease_ms=LEASE_MS)
-        self.keepers = {node: Keeper(node, self.store) for node in self.cluster.nodes}
+        self.keepers = {node: Keeper(node, self.store, *KEEPER_OPTIONS) for node in self.cluster.nodes}
         self.standby = StandbySite(Servers(self.cluster))
         self.cleanup.callback(self.standby.cluster.close)
         self.site.caller = self.join("add", "--client")
@@ -88,7 +89,7 @@ class MixedRack(Rack):
             program.stop()
 
     def start_programs(self):
-        self.keepers |= {node: Keeper(node, self.store) for node in self.cluster.nodes}
+        self.keepers |= {node: Keeper(node, self.store, *KEEPER_OPTIONS) for node in self.cluster.nodes}
         self.servers = {node: self.serve(node) for node in self.servers}
         for gateway in [each.spawn() for each in self.gateways() if each.node in self.cluster.nodes]:
             gateway.ready()
@@ -101,7 +102,7 @@ class MixedRack(Rack):
         encryption.cert(self.cluster, "issue", registered["node"])
         node = join(self.home, registered, before_format=self.give_disk,
                     more=encryption.section(self.cluster, registered["node"]))
-        self.keepers[node] = Keeper(node, self.store)
+        self.keepers[node] = Keeper(node, self.store, *KEEPER_OPTIONS)
         return node
 
     def add_node(self, *command):

@@ -10,6 +10,7 @@ Needs root, and Debian's Python for PyMySQL.
 """
 import argparse
 import contextlib
+import json
 import random
 import sys
 import time
@@ -17,7 +18,7 @@ from pathlib import Path
 
 from mixed_rack import NODES, MixedRack  # it sets the import path
 import subjects
-from cluster import check, run_tests
+from cluster import BUILD, check, run_tests
 from growth import ROUNDS_TO_JUDGE, check_judge, judge, print_medians
 from links import enter_namespace
 from mixed_actions import ACTIONS, recover
@@ -27,6 +28,7 @@ from tap import fresh_seed
 from usage import usage
 
 MINUTES_TO_JUDGE = 30  # such a run goes on until it has enough rounds
+SAMPLES = Path(BUILD, "endurance-samples.jsonl")  # a line for each round
 
 
 def shuffled_forever(rng, names):
@@ -53,11 +55,13 @@ def sample_rounds(rack, rng, names, minutes):
     samples, end = [], time.monotonic() + 60 * minutes
     least = ROUNDS_TO_JUDGE if minutes >= MINUTES_TO_JUDGE else len(names)
     order, sicknesses = shuffled_forever(rng, names), shuffled_forever(rng, SICKNESSES)
+    print(f"# the samples are in {SAMPLES}", flush=True)
     try:
         while len(samples) < least or time.monotonic() < end:
             name, sickness = next(order), next(sicknesses) if len(samples) % 2 else None
             play_round(rack, rng, f"round {len(samples) + 1}: {name}", ACTIONS[name], sickness)
             samples.append(usage(rack))
+            SAMPLES.write_text("".join(f"{json.dumps(each)}\n" for each in samples), encoding="utf-8")
     finally:
         print_medians(samples)
     return samples
@@ -79,6 +83,9 @@ def endure(cluster, given):
         # A forced recovery restarts every node and the standby's follower, which would hide their leaks. So one
         # comes before the samples, and a long run has another after them, when the cluster has aged.
         play_round(rack, rng, "forced recovery", recover)
+        if given.minutes:
+            for service in rack.services:
+                service.fill()
         samples = sample_rounds(rack, rng, given.only, given.minutes)
         check(subjects.base_of(rack.home, "table.0") > 0 and rack.store.objects, "nothing was compacted, or tiered")
         judge(samples)
