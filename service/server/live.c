@@ -16,7 +16,9 @@
 #define NAP_NS        (2 * MILLISECOND)   /* a busy standby works in batches */
 #define SETTLE_NS     (250 * MILLISECOND) /* after a snapshot, at most */
 #define DRAIN_NS      SECOND
-#define STALL_NS      SECOND /* for which timers wait for output that is not confirmed */
+#define STALL_NS      SECOND       /* for which timers wait for output that is not confirmed */
+#define QUIET_NS      (2 * SECOND) /* without a command */
+#define QUIET_BYTES   SERVICE_LIMIT(256u << 10, 256u) /* a quiet process frees a larger outbox */
 #define RESULTS       32u
 
 static int live_open(struct leat_server *server, const struct leat_server_options *options)
@@ -436,20 +438,31 @@ static int give_notice(struct live *live, struct leat_input *input)
     return 1;
 }
 
-static int upkeep(struct live *live, struct leat_input *input)
+/* A slow disk enlarges the outbox. A busy process keeps OUTBOX_BYTES, to avoid page faults. */
+static void shrink_outbox(struct live *live)
 {
     struct queue *outbox = &live->server.first.outbox;
+    if (outbox->capacity <= QUIET_BYTES || queue_bytes(outbox) > 0)
+        return;
+    uint64_t quiet_ns = live->spin_ns == 0 ? live->worked_ns + QUIET_NS : UINT64_MAX;
+    if (outbox->capacity > OUTBOX_BYTES || live->now_ns >= quiet_ns)
+        queue_shrink(outbox);
+    else
+        live_wake_at(live, quiet_ns);
+}
+
+static int upkeep(struct live *live, struct leat_input *input)
+{
     int rc = live->draining.error != LEAT_OK ? live->draining.error : pump(live);
     if (rc != LEAT_OK)
         return rc;
-    if (outbox->capacity > OUTBOX_BYTES && queue_bytes(outbox) == 0)
-        queue_shrink(outbox);
     if (live->told_role < 0) /* notify.c takes SIGTERM at the first input, before guard.c could */
         return give_notice(live, input);
     if (live->worked_offset != live->server.first.progress.offset) {
         live->worked_offset = live->server.first.progress.offset;
         live->worked_ns = live->now_ns;
     }
+    shrink_outbox(live);
     if ((live->now_ns >= live->exchange_ns || atomic_load(&live->agent.has_instructions)) &&
         exchange(live))
         return give_base(live, input);

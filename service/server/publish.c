@@ -10,9 +10,6 @@
 
 #include "server/live.h"
 
-#define QUIET_NS           (2 * SECOND) /* without a command */
-#define QUIET_OUTBOX_BYTES (256u << 10) /* a quiet process frees a larger outbox */
-
 void output_reset(struct live *live)
 {
     publisher_stop(&live->publisher);
@@ -241,18 +238,6 @@ static int compare_output(struct live *live)
     return rc;
 }
 
-/* A slow disk enlarges the outbox. A busy process keeps it, to avoid page faults. */
-static void outbox_rest(struct live *live)
-{
-    struct queue *outbox = &live->server.first.outbox;
-    if (outbox->capacity <= QUIET_OUTBOX_BYTES || queue_bytes(outbox) > 0 || live->spin_ns != 0)
-        return;
-    if (live->now_ns >= live->worked_ns + QUIET_NS)
-        queue_shrink(outbox);
-    else
-        live_wake_at(live, live->worked_ns + QUIET_NS);
-}
-
 int output_watch(struct live *live)
 {
     struct publisher *publisher = &live->publisher;
@@ -271,6 +256,5 @@ int output_watch(struct live *live)
         is_missing && live->reading != READING_UNVERIFIED && !live->instructions.is_held;
     live_wake_at(live, publisher_decide(publisher, &live->server.first, may_start, live->now_ns));
     output_send(live);
-    outbox_rest(live);
     return rc;
 }
