@@ -1,16 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 compat_programs = []
-foreach release : ['b7d519a', '5ebc2217', 'ac792840', '2d2b54e3', 'c865fc31', '46ba8c5c']
+foreach release : ['b7d519a', '5ebc2217', 'ac792840', '2d2b54e3', 'c865fc31', '46ba8c5c', '4cd84a92']
   compat_programs += executable('program-' + release, 'program.c',
     include_directories: include_directories(release / 'include'), link_with: libleat.get_shared_lib())
 endforeach
-foreach release : ['c865fc31', '46ba8c5c']
+foreach release : ['c865fc31', '46ba8c5c', '4cd84a92']
   compat_programs += executable('tally-' + release, release / 'tally.c', release / 'tally_driver.c',
     include_directories: include_directories(release / 'include', release / 'service'),
     link_with: [libservice, libleat.get_shared_lib()], dependencies: threads_dep)
 endforeach
 compat_counters = []
-foreach release : ['5ebc2217', 'ac792840', '2d2b54e3', 'c865fc31', '46ba8c5c']
+foreach release : ['5ebc2217', 'ac792840', '2d2b54e3', 'c865fc31', '46ba8c5c', '4cd84a92']
   compat_counters += executable('counter-' + release, release / 'counter.c',
     include_directories: include_directories(release / 'include', release / 'service'),
     link_with: [libservice, libleat.get_shared_lib()])

@@ -19,7 +19,7 @@ from transactions import PROGRAMS, Client, forgotten
 
 WITH_MIRRORS = "5ebc2217"
 BEFORE_LEVEL_6 = WITH_MIRRORS, "ac792840", "2d2b54e3"
-RELEASES = *BEFORE_LEVEL_6, "c865fc31", "46ba8c5c"
+RELEASES = *BEFORE_LEVEL_6, "c865fc31", "46ba8c5c", "4cd84a92"
 
 
 class Load(members.Load):

@@ -15,7 +15,7 @@ FOLDERS = ("apps", "base", "bench", "bindings", "client", "dataplane", "docs", "
 SUFFIXES = (".c", ".h", ".py", ".sh", ".md", ".scd", ".toml", ".trace", ".yaml", ".build")
 # The releases' files, which never change.
 FROZEN = tuple(f"tests/compat/{name}/"
-               for name in ("b7d519a", "5ebc2217", "ac792840", "2d2b54e3", "c865fc31", "46ba8c5c"))
+               for name in ("b7d519a", "5ebc2217", "ac792840", "2d2b54e3", "c865fc31", "46ba8c5c", "4cd84a92"))
 RULE = re.compile(r"(?<![\w%-])((?:CE|CM|PR|RB|WK|[ABCDEFGHJKLMNOPRSTUVWX])[0-9]{1,2}[abc]?)\b")
 NOT_RULES = {"C11"}  # the language standard
 PERFORMANCE = "docs/reference/performance.md"
