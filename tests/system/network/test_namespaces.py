@@ -176,7 +176,10 @@ def short_paths(cluster, wires, _):
     check(sum(node.answer()["short_paths"] for node in cluster.nodes) > 0, "no path was seen to be short")
     wires.nft("delete table bridge small")
     grows(leader, 1000)
-    check(elections(cluster) == before, "long packets that vanish cost an election")
+    # A leader whose port stays like that for long enough hands each log over once.
+    won = elections(cluster) - before
+    wait_for(lambda: won <= sum(leader.says(f"log {log}: another node has a better disk or better links: transferring")
+                                for log in (0, 1)), f"a handover for each of {won} elections")
     settle_large(cluster, ledgers)
 
 
