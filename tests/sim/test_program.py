@@ -153,6 +153,7 @@ def text(*path):
 def the_readme_names_what_fails(_folder):
     sources = "".join(text(name) for name in glob.glob("**/*.c", root_dir=HERE, recursive=True))
     fails = {name for call in re.findall(r"world_fail\(([^;]*?),\s", sources) for name in re.findall(r'"([A-Z0-9]+)"', call)}
+    fails |= set(re.findall(r'\bawait\(\w+, "([A-Z0-9]+)"', sources))
     fails |= {"STUCK", "DIED"}  # of main.c, from outside
     table = text("README.md").split("## What is checked")[1].split("\n\n")[1]
     named = set(re.findall(r"\b(?:[A-Z]{1,3}[0-9]{1,2}|[A-Z]{3,})\b", table))
