@@ -20,7 +20,10 @@
 void gate_publish_peers(struct peer_table *peers)
 {
     struct keyring *keyring = peers->sealer->keyring;
-    bool changed = !atomic_load(&keyring->knows_peers);
+    uint32_t own_id = peers->env->config->node_id;
+    /* SE5: a joiner's file need not list the others. The table that has its row does. */
+    bool knows_peers = peers_is_founder(peers, own_id) || peers_row(peers, own_id);
+    bool changed = knows_peers && !atomic_load(&keyring->knows_peers);
     for (unsigned i = 0; i < LEAT_PORT_PEERS_MAX; i++) {
         struct keyring_peer *keys = &keyring->peers[i];
         uint32_t node_id = peer_link_id(&peers->all[i]);
@@ -38,7 +41,7 @@ void gate_publish_peers(struct peer_table *peers)
     }
     if (!changed)
         return;
-    atomic_store(&keyring->knows_peers, true);
+    atomic_store(&keyring->knows_peers, knows_peers);
     leat_doorbell_ring(&keyring->thread_bell);
 }
 

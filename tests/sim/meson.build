@@ -160,6 +160,12 @@ foreach name, sets : {'a host goes on while its replica catches up': slow_return
   endforeach
   test('sim, ' + name, leat_sim, args: args, suite: ['sim', 'unsanitized'], timeout: 300)
 endforeach
+# In about half of these seeds, a founder has no certificate.
+args = sim_args + ['--seed', '1', '--seeds', '6', '--profile', 'bare']
+foreach set : cut_joins + ['nodes=3', 'cut_joins=1', 'encrypt=2', 'epoch_bits=10', 'rekey_ms=1000', 'safety_ms=100', 'sickness=0']
+  args += ['--set', set]
+endforeach
+test('sim, nodes join while encryption is turned on', leat_sim, args: args, suite: ['sim', 'unsanitized'], timeout: 300)
 foreach name, args : {'changes': ['--profile', 'transactions'], 'forced recoveries': ['--scene', 'disaster']}
   args += sim_args + ['--set', 'client_nodes=2']
   test('sim client nodes, ' + name, leat_sim, args: args + ['--seed', '1', '--seeds', '1'],
