@@ -22,7 +22,7 @@ wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram
   'trims': ['-Wl,--wrap=log_append', '-Wl,--wrap=log_publish', '-Wl,--wrap=leat_port_recall',
     '-Wl,--wrap=log_use_config', '-Wl,--wrap=leat_storage_cut'],
   'membership': ['-Wl,--wrap=log_append', '-Wl,--wrap=peers_send_hello', '-Wl,--wrap=heartbeat_send',
-    '-Wl,--wrap=verdict_renew'],
+    '-Wl,--wrap=verdict_renew', '-Wl,--wrap=leat_port_set_peer', '-Wl,--wrap=leat_port_admit_strangers'],
   'sparse': ['-Wl,--wrap=leat_storage_placed_pos', '-Wl,--wrap=leat_storage_free_below', '-Wl,--wrap=pages_open'],
   'waiting': ['-Wl,--wrap=worker_log'], 'gather': ['-Wl,--wrap=session_append'], 'part_fetch': ['-Wl,--wrap=leat_storage_read']}
 with_core = [node_dep.partial_dependency(compile_args: true, includes: true), replication_dep, base_dep]

@@ -82,6 +82,45 @@ static void mb12_a_silent_peer_is_greeted(void **state)
     assert_int_equal(hellos, 1);
 }
 
+static uint32_t used_ipv4;
+
+__typeof__(leat_port_set_peer) __wrap_leat_port_set_peer;
+int __wrap_leat_port_set_peer(struct leat_port *port, unsigned index,
+                              const struct leat_port_peer *peer)
+{
+    (void)port, (void)index;
+    used_ipv4 = peer->ipv4;
+    return LEAT_OK;
+}
+
+__typeof__(leat_port_admit_strangers) __wrap_leat_port_admit_strangers;
+void __wrap_leat_port_admit_strangers(struct leat_port *port, bool admit)
+{
+    (void)port, (void)admit;
+}
+
+static void mb12_each_address_of_a_silent_peer_is_tried(void **state)
+{
+    (void)state;
+    enum { IN_FILE = 20, IN_TABLE = 21 };
+    static const struct leat_config config = {.node_id = 1,
+                                              .net = LEAT_NET_UDP,
+                                              .node_count = 2,
+                                              .nodes = {{.id = 1}, {.id = 2, .ipv4 = IN_FILE}}};
+    static const struct node_directory_table unchanged;
+    static struct node_worker own;
+    worker_join_parts(&own);
+    own.env.config = &config;
+    own.peers.directory.feature_level = LEAT_FEATURE_LEVEL_MAX;
+    own.peers.directory.nodes[0] = (struct leat_node_row){.node_id = 2, .address.ipv4 = IN_TABLE};
+    own.peers.all[own.peers.count++].node_id = 2;
+    for (unsigned second = 1; second <= 4; second++) {
+        own.env.now_ns = second * SECOND_NS;
+        peers_follow_table(&own.peers, &unchanged, false);
+        assert_int_equal(used_ipv4, second % 2 == 1 ? IN_TABLE : IN_FILE);
+    }
+}
+
 static void cn2_an_upgrade_does_not_wait_for_a_client_node(void **state)
 {
     (void)state;
@@ -105,6 +144,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(mb9_a_leader_follows_only_a_newer_placement),
         cmocka_unit_test(mb12_a_silent_peer_is_greeted),
+        cmocka_unit_test(mb12_each_address_of_a_silent_peer_is_tried),
         cmocka_unit_test(cn2_an_upgrade_does_not_wait_for_a_client_node),
     };
     return cmocka_run_group_tests(tests, setup, NULL);
