@@ -69,6 +69,12 @@ const struct leat_node_row *peers_row(const struct peer_table *peers, uint32_t n
                                                                         : NULL;
 }
 
+bool peers_is_founder(const struct peer_table *peers, uint32_t node_id)
+{
+    (void)peers, (void)node_id;
+    return true;
+}
+
 int peers_member_of(const struct peer_table *peers, uint32_t node_id)
 {
     (void)peers, (void)node_id;
