@@ -142,9 +142,9 @@ int main(int count, char **arguments)
         return exit_code;
     keeper.memory_bytes = memory_mib << 20;
     keeper.bytes_per_s = rate_mib << 20;
-    /* By default, glibc moves segments and catalogues to the heap after the first free(). Each
-     * thread's heap would then keep the most that it has ever held. */
-    (void)mallopt(M_MMAP_THRESHOLD, 512 << 10);
+    /* By default, glibc moves segments, catalogues and a client's tables to the heap after the
+     * first free(). Each thread's heap would then keep the most that it has ever held. */
+    (void)mallopt(M_MMAP_THRESHOLD, 128 << 10);
     leat_stderr_start();
     sigemptyset(&signals);
     sigaddset(&signals, SIGTERM);

@@ -114,6 +114,11 @@ def until(condition, what, seconds=60):
     return wait_for(condition, what, seconds, every=0.05)
 
 
+def private_bytes(process):
+    with open(f"/proc/{process.pid}/status", encoding="ascii") as status:
+        return int(status.read().split("RssAnon:")[1].split()[0]) << 10
+
+
 def healthy(node):
     node.answer()
     until(lambda: run(node, "health", code=None).returncode == 0, f"node {node.id} to find the cluster healthy")

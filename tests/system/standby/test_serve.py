@@ -16,7 +16,7 @@ import folders  # noqa: F401
 import relay
 from cluster import LEAT, check, run_tests
 from control_relay import ATTEMPT_AT, Relay
-from members import MIB, add_client, ask, create, lead, next_address, run, settings, until
+from members import MIB, add_client, ask, create, lead, next_address, private_bytes, run, settings, until
 from objects import HOST
 from sites import DONE, END, RANGE, READ, TAKE, Gate, Host, Link, Server, found, issue, security
 from test_backup import append, append_mib
@@ -65,6 +65,19 @@ def holds_end(cluster):
         log = held(node, link, "stopped")
         server.stop()
     until(lambda: not has_first_segment(node, log), "the server's end to end the hold", 20)
+
+
+def catalogues_are_freed(cluster):
+    node = found(cluster)
+    server = Server(node)
+    with contextlib.closing(Link(cluster.dir, 101, server)) as link:
+        for name in "abcd":  # each changes the catalogue, which the server then reads again
+            log = create(node, name)
+            append_mib(node, log, 1)
+            link.take()
+            check(link.ask(READ, RANGE.pack(log, 2, 512, 0))[0] != END and link.receive() == (END, bytes(8)), "frames")
+            link.send(DONE, bytes(8))
+        until(lambda: private_bytes(server.process) < 3 * MIB, "the server to free its catalogues", 10)
 
 
 def holds_expire(cluster):
@@ -293,6 +306,7 @@ def bad_input(cluster):
 TESTS = [
     ("sb6 a hold ends with its round, its link or its server", holds_end, settings(1)),
     ("sb6 a hold ends within a minute", holds_expire, settings(1)),
+    ("a server does not keep the memory of old catalogues", catalogues_are_freed, settings(1)),
     ("sb8 one attempt in ten seconds has the long pause", pauses, settings()),
     ("sb8 cuts take a fifth of the time", rests, settings(1)),
     ("sb8 the default pause reaches a distant leader", distant_leader, settings()),

@@ -14,7 +14,7 @@ import urllib.request
 
 import folders  # noqa: F401
 from cluster import BUILD, LEAT, PATIENCE, Cluster, check, library, run_tests, write_file
-from members import MIB, ask, by_id, healthy, move, refused, run, settings, until
+from members import MIB, ask, by_id, healthy, move, private_bytes, refused, run, settings, until
 from readers import TIMEOUT, attach, call, make
 from test_clock import WallClock
 from test_metrics import samples, start
@@ -178,11 +178,6 @@ def overdue_is_reported(cluster: Cluster) -> None:
         table.compact(node)
     check(overdue(10**6) == [], "a compacted partition is overdue")
     until(lambda: samples(host)["leat_uncompacted_partitions"] == 0, "the metric to fall")
-
-
-def private_bytes(process):
-    with open(f"/proc/{process.pid}/status", encoding="ascii") as status:
-        return int(status.read().split("RssAnon:")[1].split()[0]) << 10
 
 
 def the_keeper_works_by_itself(cluster):

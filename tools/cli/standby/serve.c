@@ -2,6 +2,7 @@
  *
  * leat standby serve: gives a standby site the cuts and frames of this host's node (server.h).
  */
+#include <malloc.h>
 #include <unistd.h>
 
 #include "base/local/cut.h"
@@ -84,6 +85,9 @@ int cli_standby_serve(int count, char **arguments)
         (exit_code = standby_option_config(&common, true, &config)) != CLI_OK ||
         (exit_code = standby_option_metrics(&common, metrics, &http)) != CLI_OK)
         return exit_code;
+    /* By default, glibc moves catalogues to the heap after the first free(). The thread of each
+     * link would then keep several megabytes. */
+    (void)mallopt(M_MMAP_THRESHOLD, 128 << 10);
     standby_cuts.socket = common.socket ? common.socket : config.socket;
     exit_code = standby_server_start(&config, &standby_node_source, listen);
     if (exit_code == CLI_OK)
