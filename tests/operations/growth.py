@@ -7,7 +7,7 @@ import statistics
 
 from cluster import Failure, check
 
-GROWTH_MAX = 1.1  # from the highest sample of the middle third to the median of the last
+GROWTH_MAX = 1.1  # from the earlier level to the median of the last third
 STEADY_RISE_MAX = 0.05  # over the last two thirds, as a share of their median
 NOISE_FACTOR = 4  # a rise must also be this many times the usual change between two rounds
 ROUNDS_TO_JUDGE = 60
@@ -24,6 +24,11 @@ def rises_steadily(middle, last):
     least = min(slope(middle), slope(last), 2 * (statistics.median(last) - statistics.median(middle)) / len(both))
     noise = statistics.median(abs(b - a - least) for a, b in zip(both, both[1:]))
     return least * len(both) > max(STEADY_RISE_MAX * statistics.median(both), NOISE_FACTOR * noise)
+
+
+def earlier_level(first, middle):
+    """The middle third may be a dip, for example while the standby's follower has fewer links than usual."""
+    return max(statistics.median(first), *middle)
 
 
 def thirds(samples):
@@ -43,7 +48,7 @@ def judge(samples):
         print(f"# growth is judged only from {ROUNDS_TO_JUDGE} rounds on")
         return
     growing = {name: first + middle + last for name, (first, middle, last) in thirds(samples).items()
-               if statistics.median(last) > GROWTH_MAX * max(middle) or rises_steadily(middle, last)}
+               if statistics.median(last) > GROWTH_MAX * earlier_level(first, middle) or rises_steadily(middle, last)}
     check(not growing, f"these still grow: {growing}")
 
 
@@ -59,10 +64,12 @@ def check_judge():
     leaks = {"a steady leak": lambda at: 1000 + 3 * at,
              "a leak under noise": lambda at: 1000 + 10 * at + rng.randint(-30, 30),
              "a leak with one spike": lambda at: 5000 if at == 30 else 1000 + 10 * at,
-             "a descriptor in every fourth round": lambda at: 40 + at // 4}
+             "a descriptor in every fourth round": lambda at: 40 + at // 4,
+             "a late step after an early spike": lambda at: 5000 if at == 3 else 1000 if at < 45 else 1200}
     bounded = {"noise": lambda at: 1000 + rng.randint(-100, 100),
                "a bounded cache": lambda at: rng.randint(23, 48),
                "a cache that fills and is emptied": lambda at: 23 + at % 26,
+               "a count that returns to its usual value": lambda at: 8 if 15 <= at < 45 else 9,
                "a slope that levels off": lambda at: 100 + 5 * min(at, 35),
                "a step that levels off": lambda at: (1000 if at < 35 else 1500) + rng.randint(-5, 5)}
     for _ in range(20):
