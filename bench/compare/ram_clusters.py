@@ -14,6 +14,7 @@ from jvm import Aeron
 from leat_stream import Leat
 from loads import Point, Stream, figures_of
 from ramdisk import MORTAL
+from systems import Failed
 from workload import Figures
 
 
@@ -34,7 +35,10 @@ class OnRam(Stream):
 
     def watch(self, point: Point) -> Figures:
         warm, seconds = self.options.warm, self.options.seconds
-        return pairs.watched(lambda: figures_of(self.run(point, warm, seconds)), warm, seconds)
+        try:
+            return pairs.watched(lambda: figures_of(self.run(point, warm, seconds)), warm, seconds)
+        except Failed as error:
+            raise Failed(f"{self.name}: {error}") from error
 
     def window(self, point: Point) -> Figures:
         with self.awake():
