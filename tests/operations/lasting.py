@@ -94,8 +94,12 @@ class Service(Keyed):
         caller("open", node.socket, self.service, "filler", int(60_000 * PATIENCE), 1000 * HOUR_SECONDS)
         for _ in range(HASHED_COMMANDS // at_once):
             caller("pipeline", at_once, "echo", "x" * self.filler_bytes)
+            self.await_callers()
         caller("close")
         caller.process.kill()
+
+    def await_callers(self):
+        """Waits until the open sessions have read the output. A session ends if its output is trimmed unread."""
 
     def hang_up(self):
         """Before a forced recovery, which ends every session."""
@@ -129,6 +133,9 @@ class Session(Service):
                     *self.options())
         self.total = int(self.caller("call", "add 0")[0])
         check(self.total >= self.calls * (max(self.acknowledged, default=-1) + 1), f"the {self.name} has lost calls")
+
+    def await_callers(self):
+        same(self.caller("call", "add 0"), [str(self.total)], f"the reply of the {self.name}")
 
     def hang_up(self):
         self.caller.process.kill()
