@@ -12,6 +12,9 @@
 #include "common/leat_view.h"
 #include "leat/admin.h"
 
+/* CP4 gives such a partition the mark of an unfinished restore. */
+#define OR_KEEPER "After leat recover, a compacted partition waits for leat-keeper instead"
+
 #define SILENT_MS 2500 /* nodes greet a peer that has been silent for a second */
 
 static bool is_reachable(const cJSON *peer)
@@ -81,8 +84,9 @@ bool cli_quorum_problem(const struct cli_common *common, uint32_t log, char text
         found = true;
     }
     if (!found && leat_is_restoring(cli_json_number(state, "retention_ns"))) {
-        (void)snprintf(text, CLI_QUORUM_BYTES,
-                       "log %" PRIu32 " takes no appends until leat restore has finished it", log);
+        (void)snprintf(
+            text, CLI_QUORUM_BYTES,
+            "log %" PRIu32 " takes no appends until leat restore has finished it. " OR_KEEPER, log);
         found = true;
     }
     cJSON_Delete(root);
@@ -135,7 +139,8 @@ void cli_warn_if_restoring(const struct cli_common *common, const uint32_t *logs
             for (uint32_t j = 0; j < count && is_restoring; j++) {
                 if (logs[j] == entries[i].log)
                     cli_warn(common,
-                             "records may be missing: leat restore has not finished log '%s'",
+                             "records may be missing: leat restore has not finished log "
+                             "'%s'. " OR_KEEPER,
                              entries[i].name);
             }
         }
