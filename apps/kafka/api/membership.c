@@ -163,6 +163,7 @@ static enum kafka_error join(struct request *request, const struct join_group_re
     if (invited)
         member_free(&group->invited, invited, KAFKA_OK);
     group_claim(request, group);
+    refusal_forget(request, asked->group);
     text_replace(&group->type, asked->type);
     return join_enter(request, group, member, &row);
 }
@@ -197,6 +198,7 @@ void handle_heartbeat(struct request *request, const struct heartbeat_request *a
     struct group *group;
     struct member *member;
     answer->error = member_hear(request, asked, &group, &member);
+    refusal_note(request, asked->group, asked->generation, answer->error);
 }
 
 static void sync_answer(struct member *member)

@@ -17,8 +17,11 @@ static enum kafka_error committer_check(struct request *request,
     struct group *group;
     struct member *member;
     enum kafka_error error = group_open(request, asked->group, ACL_READ, &group);
-    if (error || (asked->generation < 0 && (!group || !group->members)))
+    if (error)
         return error;
+    if (asked->generation < 0 && (!group || !group->members))
+        return refusal_forbids_commit(request, asked->group, group) ? KAFKA_UNKNOWN_MEMBER_ID
+                                                                    : KAFKA_OK;
     if (!group)
         return KAFKA_ILLEGAL_GENERATION;
     if (is_transactional && asked->generation < 0 && !asked->member[0] && !asked->instance)
@@ -74,6 +77,7 @@ static void commit(struct request *request, const struct offset_commit_request *
         error = group_command(request, command.group,
                               command.transaction ? COMMAND_TXN_OFFSETS : COMMAND_COMMIT, &command)
                     .error;
+    refusal_note(request, asked->group, asked->generation, error);
     listing_end(&listing, error);
 }
 
@@ -172,6 +176,8 @@ static void group_fetch(struct request *request, bool is_current, struct offset_
                 found->error = answer->error = KAFKA_NOT_COORDINATOR;
         }
     }
+    if (!answer->error)
+        refusal_forget(request, asked.group);
 }
 
 void handle_offset_fetch(struct request *request, const struct offset_fetch_request *asked,

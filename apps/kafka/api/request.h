@@ -22,6 +22,12 @@ struct sasl {
     const char *user, *transcript, *binding, *nonce; /* of SCRAM */
 };
 
+/* The group that has last refused a connection as a member, and the generation that it named. */
+struct refusal {
+    char *group; /* NULL: none */
+    int32_t generation;
+};
+
 struct session {
     struct session *prev, *next;
     struct gateway_connection *connection; /* NULL: it has closed */
@@ -36,6 +42,7 @@ struct session {
     bool is_closing; /* it handles no further request */
     bool is_at_end;  /* the peer sends no more */
     struct sasl sasl;
+    struct refusal refusal;
 };
 
 struct request {

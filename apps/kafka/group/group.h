@@ -93,6 +93,17 @@ struct group *group_add(const struct group_row *row);
 void group_drop(struct group *group, enum kafka_error error);
 void groups_turn(bool is_tick);
 
+/* ---- refusals.c ---- */
+
+/* For the result of a request that names a generation. */
+void refusal_note(struct request *request, const char *name, int32_t generation,
+                  enum kafka_error error);
+/* The connection joins that group again, or reads its offsets. */
+void refusal_forget(struct request *request, const char *name);
+/* For a commit without a generation. `group` may be NULL. */
+bool refusal_forbids_commit(const struct request *request, const char *name,
+                            const struct group *group);
+
 /* ---- access.c ---- */
 
 bool group_allows(const struct request *request, const char *name, int64_t owner,

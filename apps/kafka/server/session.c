@@ -101,6 +101,7 @@ static void session_main(void *argument)
     DL_DELETE(sessions, session);
     fetch_session_close(&session->fetch_session);
     pool_release(&session->sasl.pool);
+    free(session->refusal.group);
     free(session);
 }
 

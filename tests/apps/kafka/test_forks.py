@@ -10,6 +10,7 @@ from brokers import EARLIEST, PATIENCE, Brokers, Partition, Producer, check, equ
 from cluster import Cluster
 from gateways import run_gateway_tests
 from members import run, until
+from test_protocol import Member
 
 LEASE_MS = int(1000 * PATIENCE)
 
@@ -149,6 +150,44 @@ def hi7_without_a_fork_the_times_tell(cluster: Cluster) -> None:
     equal(scene.brokers.leader(kept).seek(EARLIEST).offset, 30)
 
 
+def kf17_a_refused_member_cannot_commit_without_a_generation(cluster: Cluster) -> None:
+    """aiokafka tries that before it joins again. It is refused either in a heartbeat or in a commit."""
+    scene = Scene(cluster)
+    brokers, topic = scene.brokers, scene.topic(5)
+    backup = scene.backup("backup")
+    scene.append(topic, 15)
+
+    def member_of(group: str, session_ms: int = 300000) -> Member:
+        member = Member(brokers, group, instance="only", session_ms=session_ms)
+        equal((member.join().joined().error, member.sync(member)), ("OK", b"0"))
+        return member
+
+    def commit(member: Member, offset: int, has_generation: bool = False) -> str:
+        who = member.who if has_generation else {"group": member.who["group"], "generation": -1}
+        return str(only(member.connection("offset_commit", **who, topics=one(topic, offset=offset))).error)
+
+    beats, commits = member_of("beats"), member_of("commits")
+    equal([commit(member, 20, has_generation=True) for member in (beats, commits)], ["OK", "OK"])
+    scene.restore(backup, topic)
+    scene.append(topic, 30)
+    equal(scene.offsets(topic, "beats", "commits"), [5, 5])
+    until(lambda: beats.beat() == commit(commits, 20, has_generation=True) == "UNKNOWN_MEMBER_ID", "the dismissals")
+    equal([commit(member, 20) for member in (beats, commits, beats)], ["UNKNOWN_MEMBER_ID"] * 3)
+    equal(scene.offsets(topic, "beats", "commits"), [5, 5])
+
+    scene.commit(topic, beats=2)  # an operator resets the offset
+    equal((beats.connection("offset_fetch", group="beats").error, commit(beats, 3)), ("OK", "OK"))
+    commits.who["member"] = ""
+    equal((commits.join().joined().error, commits.connection("leave_group", 2, **commits.who).error), ("OK", "OK"))
+    equal(commit(commits, 6), "OK")
+
+    slow = member_of("slow", session_ms=LEASE_MS)
+    until(lambda: slow.connection("describe_groups", groups=["slow"]).groups[0].state == "Empty", "the expiry")
+    equal((slow.beat(), commit(slow, 7)), ("UNKNOWN_MEMBER_ID", "OK"))
+    equal(scene.offsets(topic, "beats", "commits", "slow"), [3, 6, 7])
+
+
 if __name__ == "__main__":
-    TESTS: list[Callable[[Cluster], None]] = [hi7_groups_go_back_to_the_fork, hi7_without_a_fork_the_times_tell]
+    TESTS: list[Callable[[Cluster], None]] = [hi7_groups_go_back_to_the_fork, hi7_without_a_fork_the_times_tell,
+                                              kf17_a_refused_member_cannot_commit_without_a_generation]
     sys.exit(run_gateway_tests([(test.__name__.replace("_", " "), test, nodes(1)) for test in TESTS]))
