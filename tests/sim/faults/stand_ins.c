@@ -137,7 +137,8 @@ static void serve(uint64_t bytes)
 static bool is_voter(unsigned node)
 {
     const struct node_log *log = check_replicas[node][WITNESS_LOG].log;
-    return log && log->core.is_voter && log->core.voters.count >= 3;
+    return log && log->core.is_voter && log->core.voters.count >= 3 &&
+           !cluster.nodes[node].removed; /* it may still run, with the voters that it knew */
 }
 
 /* The leader, the sick node and too few others are left. */
