@@ -280,6 +280,24 @@ static void the_balancer_waits_for_the_disks_of_both_leaders(void **state)
     assert_int_equal(successor_after(1, 0), HOST);
 }
 
+/* Each figure is an idle disk's last write, or 0. The third voter is near, or far away. */
+static void sound_disks_move_no_log(void **state)
+{
+    static const uint32_t figures_us[][VOTERS] = {
+        {1000, 4000, 4000}, {0, 3000, 3000}, {100, 9000, 20000}, {30000, 90000, 90000}};
+    (void)state;
+    for (unsigned i = 0; i < 2 * sizeof(figures_us) / sizeof(*figures_us); i++) {
+        const uint32_t *write_us = figures_us[i / 2], way_us = write_us[HOST] / 2;
+        set_way(SELF, HOST, way_us, false);
+        set_way(SELF, THIRD, way_us << i % 2 * 3, false);
+        set_way(HOST, THIRD, way_us << i % 2 * 3, false);
+        env.disk.write_us = write_us[SELF];
+        peers.all[HOST].links[0].write_us = write_us[HOST];
+        peers.all[THIRD].links[0].write_us = write_us[THIRD];
+        assert_int_equal(successor_after(20, 0), NOBODY);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -292,6 +310,7 @@ int main(void)
         cmocka_unit_test_setup(a_sleeping_log_leaves_a_hung_disk_when_its_host_is_forgotten, setup),
         cmocka_unit_test_setup(a_stuck_disk_with_a_full_arena_is_left_for_any_voter, setup),
         cmocka_unit_test_setup(the_balancer_waits_for_the_disks_of_both_leaders, setup),
+        cmocka_unit_test_setup(sound_disks_move_no_log, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

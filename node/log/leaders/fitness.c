@@ -11,6 +11,7 @@
 #include "replication/quorum.h"
 
 #define DEFERRED_TIMEOUTS 4u
+#define SOUND_WRITE_US    (LEAT_TICK_NS_MIN / 1000) /* no shorter write makes a disk slow */
 
 /* ---- estimates ---- */
 
@@ -28,6 +29,33 @@ static struct leat_estimate write_of(const struct node_log *log, unsigned member
         member == log->env->self ? log->env->disk.write_us : log_link(log, member)->write_us;
     return (struct leat_estimate){write_us, write_us,
                                   fitness_flags(log, member) & LEAT_FITNESS_DISK_TROUBLES};
+}
+
+/* The shortest figure among the voters' sound disks, or 0 if none has written lately. */
+static uint32_t usual_write_us(const struct node_log *log)
+{
+    uint32_t usual_us = 0;
+    for (uint64_t left = log->core.voters.mask; left != 0;) {
+        unsigned voter = leat_member_take(&left);
+        if (log->peers->node_ids[voter] == 0)
+            continue;
+        struct leat_estimate write = write_of(log, voter);
+        if (!write.is_troubled && write.least_us != 0 &&
+            (usual_us == 0 || write.least_us < usual_us))
+            usual_us = write.least_us;
+    }
+    return usual_us;
+}
+
+/* Sound disks count as equal. The figure of an idle one is a single write, so the writes of each
+ * election could otherwise cause the next handover. */
+static struct leat_estimate write_levelled(struct leat_estimate write, uint32_t usual_us)
+{
+    if (write.is_troubled ||
+        write.least_us > larger(SOUND_WRITE_US, (uint64_t)usual_us * LEAT_FITNESS_TIMES))
+        return write;
+    uint32_t write_us = (uint32_t)least(usual_us, larger(write.least_us, SOUND_WRITE_US));
+    return (struct leat_estimate){write_us, write_us, false};
 }
 
 enum fitness_rank fitness_rank(const struct node_log *log, unsigned member)
@@ -55,6 +83,7 @@ static struct fitness fitness_without(const struct node_log *log, unsigned membe
 {
     struct leat_estimate votes[LEAT_MEMBERS_MAX];
     unsigned count = 0, proven = 0;
+    const uint32_t usual_us = usual_write_us(log);
     for (uint64_t left = log->core.voters.mask; left != 0; count++) {
         unsigned voter = leat_member_take(&left);
         if (voter == absent || log->peers->node_ids[voter] == 0) {
@@ -62,7 +91,8 @@ static struct fitness fitness_without(const struct node_log *log, unsigned membe
             continue;
         }
         struct leat_estimate write = write_of(log, voter);
-        votes[count] = leat_estimate_add(way_of(log, member, voter), write);
+        votes[count] =
+            leat_estimate_add(way_of(log, member, voter), write_levelled(write, usual_us));
         proven += !write.is_troubled && write.least_us != 0;
     }
     struct fitness fitness = {fitness_rank(log, member), leat_estimate_commit(votes, count)};
