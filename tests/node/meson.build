@@ -12,6 +12,7 @@ wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram
     '-Wl,--wrap=leat_port_is_full'],
   'reassembly': ['-Wl,--wrap=leat_port_retain', '-Wl,--wrap=leat_port_release_retained'],
   'repair': ['-Wl,--wrap=logger_line', '-Wl,--wrap=leat_storage_segment_is_missing',
+    '-Wl,--wrap=leat_storage_damaged_segments',
     '-Wl,--wrap=leat_storage_repair_begin', '-Wl,--wrap=leat_storage_repair_abandon', '-Wl,--wrap=worker_log'],
   'dispatch': ['-Wl,--wrap=leat_port_receive', '-Wl,--wrap=leat_port_release', '-Wl,--wrap=worker_log',
     '-Wl,--wrap=leat_core_step'],

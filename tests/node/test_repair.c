@@ -10,7 +10,8 @@
 static struct node_worker *worker;
 static struct node_log *the_log;
 static char said[256];
-static unsigned begun;
+static unsigned begun, damaged_segments;
+static int begin_result;
 
 void __wrap_logger_line(struct node_logger *out, enum leat_config_severity severity,
                         const char *format, ...);
@@ -41,7 +42,14 @@ int __wrap_leat_storage_repair_begin(struct leat_storage *storage, uint32_t inde
 {
     (void)storage, (void)index, (void)base_pos;
     begun++;
-    return LEAT_EAGAIN;
+    return begin_result;
+}
+
+__typeof__(leat_storage_damaged_segments) __wrap_leat_storage_damaged_segments;
+uint32_t __wrap_leat_storage_damaged_segments(const struct leat_storage *storage, uint32_t index)
+{
+    (void)storage, (void)index;
+    return damaged_segments;
 }
 
 struct node_log *__wrap_worker_log(const struct log_table *logs, uint32_t log_id);
@@ -71,6 +79,8 @@ static void find_damage(uint32_t other)
     the_log->group.config = (struct leat_log_config){
         .count = other != 0 ? 2 : 1, .replicas = {{.node_id = SELF}, {.node_id = other}}};
     begun = 0;
+    begin_result = LEAT_EAGAIN;
+    damaged_segments = 1;
     repair_note(the_log, 4096, 8192);
     repair_tick(&worker->logs);
 }
@@ -105,6 +115,26 @@ static void the_only_replica_waits_for_another(void **state)
     assert_int_equal(begun, 1);
 }
 
+static unsigned queued_after_pause(void)
+{
+    worker->env.now_ns = worker->logs.repair.pause_until_ns;
+    repair_tick(&worker->logs);
+    return worker->logs.repair.count;
+}
+
+static void the_last_segment_waits_until_it_is_sealed(void **state)
+{
+    (void)state;
+    find_damage(7);
+    begin_result = LEAT_EINVAL;
+    assert_int_equal(queued_after_pause(), 1);
+    assert_int_equal(queued_after_pause(), 1);
+    assert_int_equal(begun, 3);
+
+    damaged_segments = 0; /* the copy was deleted, and made anew */
+    assert_int_equal(queued_after_pause(), 0);
+}
+
 /* PR7 */
 static void a_bad_copy_is_followed_by_the_next_peers(void **state)
 {
@@ -123,6 +153,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_replica_on_an_unknown_node_is_waited_for, teardown),
         cmocka_unit_test_teardown(the_only_replica_waits_for_another, teardown),
+        cmocka_unit_test_teardown(the_last_segment_waits_until_it_is_sealed, teardown),
         cmocka_unit_test_teardown(a_bad_copy_is_followed_by_the_next_peers, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,6 +10,7 @@
  *
  * Storage reports a segment once. So one whose log has no other replica stays in the queue, until
  * the log gets one. A queue with only such segments is paused without an end, and wakes nobody.
+ * A segment that is not sealed yet stays too, and is tried again after each pause.
  *
  * The other half admits such requests, for durable bytes only. fetch_serve.c sends them as bulk
  * data, and who asked verifies them. Worker's thread. Tests: tests/system/storage/test_repair.py.
@@ -176,7 +177,10 @@ void repair_tick(struct log_table *logs)
     if (!repair->asking) {
         int rc =
             leat_storage_repair_begin(logs->env->storage, log->index, repair->queue[0].base_pos);
-        if (rc == LEAT_EAGAIN) {
+        /* A read can fail in the last segment. A copy that was made anew has no damage. */
+        bool awaits_seal =
+            rc == LEAT_EINVAL && leat_storage_damaged_segments(logs->env->storage, log->index) > 0;
+        if (rc == LEAT_EAGAIN || awaits_seal) {
             repair_postpone(logs);
             return;
         }
