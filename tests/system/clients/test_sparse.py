@@ -122,7 +122,8 @@ def folded_rings(cluster):
     until(lambda: memory_of(node)["folded"] == 8 and memory_of(node)["sparse_bytes"] == 8 << 20, "all fold")
     data += feed(node, logs, lines(1100, "b"))
     data += feed_without_pages(node, logs, lines(3000, "c") + lines(2000, "large", 160 << 10) + lines(100, "d"))
-    check(open_as_earlier_release(node, logs[0]) == 3, "LG8: an earlier release got a folded arena")
+    for log in logs[:4]:  # a node that answered too early would unfold the arena a moment later
+        check(open_as_earlier_release(node, log) == 3, "LG8: an earlier release got a folded arena")
     for log in logs:
         holds(node, log, data)
     node.kill()
@@ -131,7 +132,7 @@ def folded_rings(cluster):
     for log in logs:
         until(lambda log=log: node.says(f"log {log}: recovered from memory and disk"), "LG7: the arena is kept")
     data += feed(node, logs, lines(1000, "e"))
-    until(lambda: memory_of(node)["folded"] == 7, "LG8: all but one fold again")
+    until(lambda: memory_of(node)["folded"] == 4, "LG8: the other four fold again")
     for log in logs:
         holds(node, log, data)
 

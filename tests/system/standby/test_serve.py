@@ -14,7 +14,7 @@ import time
 
 import folders  # noqa: F401
 import relay
-from cluster import LEAT, check, run_tests
+from cluster import LEAT, PATIENCE, check, run_tests
 from control_relay import ATTEMPT_AT, Relay
 from members import MIB, add_client, ask, create, lead, next_address, private_bytes, run, settings, until
 from objects import HOST
@@ -51,20 +51,21 @@ def held(node, link, name):
 
 
 def holds_end(cluster):
+    seconds = min(20, 45 / PATIENCE)  # after a minute, a hold ends by itself
     node = found(cluster)
     server = Server(node)
     link = Link(cluster.dir, 101, server)
     log = held(node, link, "done")
     check(link.ask(READ, RANGE.pack(log, 2, MIB, 0))[0] != END and link.receive() == (END, bytes(8)), "a held segment")
     link.send(DONE, bytes(8))
-    until(lambda: not has_first_segment(node, log), "the round's end to end the hold", 20)
+    until(lambda: not has_first_segment(node, log), "the round's end to end the hold", seconds)
     log = held(node, link, "closed")
     link.close()
-    until(lambda: not has_first_segment(node, log), "the link's end to end the hold", 20)
+    until(lambda: not has_first_segment(node, log), "the link's end to end the hold", seconds)
     with contextlib.closing(Link(cluster.dir, 101, server)) as link:
         log = held(node, link, "stopped")
         server.stop()
-    until(lambda: not has_first_segment(node, log), "the server's end to end the hold", 20)
+    until(lambda: not has_first_segment(node, log), "the server's end to end the hold", seconds)
 
 
 def catalogues_are_freed(cluster):
