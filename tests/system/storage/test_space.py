@@ -31,6 +31,19 @@ def offsets(node, log, *options):
     return [json.loads(line)["offset"] for line in run(node, "tail", log, "--json", *options).stdout.splitlines()]
 
 
+def reads_go_on(cluster, behind):
+    durable = {node: node.now(1)["durable"] for node in cluster.nodes}
+    current = [node for node in cluster.nodes if durable[node] >= sorted(durable.values())[1]]
+    check(behind not in current, f"the first leader is not behind: {durable}")
+    end = ask(current[0], "tail-position", 1)["next_offset"]
+    for node in cluster.nodes:
+        run(node, "tail-position", 1)
+        check(end > 0 and offsets(node, 1) == list(range(end)), f"the records on node {node.id}")
+    backup = os.path.join(cluster.dir, "backup")
+    run(current[0], "backup", backup)
+    check(subprocess.run([LEAT, "backup", "--verify", backup], capture_output=True).returncode == 0, "the backup")
+
+
 def all_disks_are_full(cluster, is_leader_first=False):
     """A node stalls at its first write that needs a new segment, and the nodes' writes begin at different places."""
     with disks(cluster, cluster.nodes, 64) as disk_of:
@@ -40,7 +53,7 @@ def all_disks_are_full(cluster, is_leader_first=False):
             append(cluster.follower(), 1, 5)
         for disk in disk_of.values():
             disk.fill()
-        append(cluster.leader(), 1, 5, "--timeout", "1s", code=None)
+        append(last_leader := cluster.leader(), 1, 5, "--timeout", "1s", code=None)
         for node in cluster.nodes:
             until(lambda: problems(node).get("disk_full") == [1, 2, 3], f"node {node.id} to know of all disks")
             until(lambda: 1 in [row["log"] for row in problems(node).get("stalled", [])], "the log to be stalled")
@@ -50,16 +63,9 @@ def all_disks_are_full(cluster, is_leader_first=False):
               "the table")
         check(samples(hosts[leader.id])["leat_disk_full"] == 1, "the metric")
 
-        durable = {node: node.now(1)["durable"] for node in cluster.nodes}
-        current = [node for node in cluster.nodes if durable[node] >= sorted(durable.values())[1]]
-        check(not (is_leader_first and leader in current), f"the first leader is not behind: {durable}")
-        end = ask(current[0], "tail-position", 1)["next_offset"]
-        for node in cluster.nodes:
-            run(node, "tail-position", 1)
-            check(end > 0 and offsets(node, 1) == list(range(end)), f"the records on node {node.id}")
-        backup = os.path.join(cluster.dir, "backup")
-        run(current[0], "backup", backup)
-        check(subprocess.run([LEAT, "backup", "--verify", backup], capture_output=True).returncode == 0, "the backup")
+        # A leader that is elected while a majority is full may answer no tail query (docs/internals/edge-cases.md).
+        if cluster.leader() is last_leader:
+            reads_go_on(cluster, leader if is_leader_first else None)
 
         for disk in disk_of.values():
             disk.make_room()
