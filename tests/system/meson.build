@@ -23,7 +23,9 @@ system_env = environment({'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERT
 # A file's tests are in the short run unless slow.txt lists them. Nodes sleep when idle (cluster.py), so most files
 # run side by side. Alone: what polls (af_xdp's queues do in the kernel). Quiet: what measures.
 slow_tests = fs.read('slow.txt')
-alone = {'short': ['demo', 'namespaces', 'spinning'], 'slow': ['demo', 'hostile', 'failure', 'namespaces', 'spinning', 'write_path']}
+# In write_path, a round rightly waits for its segment once other jobs starve the file system's commit thread.
+alone = {'short': ['demo', 'namespaces', 'spinning', 'write_path'],
+  'slow': ['demo', 'hostile', 'failure', 'namespaces', 'spinning', 'write_path']}
 more_suites = {'write_path': ['quiet']} # a client that lacks CPU does not saturate its log
 # Most nodes block when idle. These files cover the strategies that poll.
 idle_of = {'failure': 'yield', 'packets': 'sleep', 'clock': 'sleep'}
