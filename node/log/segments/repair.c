@@ -71,8 +71,8 @@ void repair_note(struct node_log *log, uint64_t begin_pos, uint64_t end_pos)
                     "log %u: damaged: %s is missing or truncated: %s", log->id, path, remedy);
     else
         logger_line(log->env->out, LEAT_LOG_ERROR,
-                    "log %u: damaged between positions %lu and %lu, in a sealed segment: %s",
-                    log->id, (unsigned long)begin_pos, (unsigned long)end_pos, remedy);
+                    "log %u: damaged between positions %lu and %lu, in a segment: %s", log->id,
+                    (unsigned long)begin_pos, (unsigned long)end_pos, remedy);
     log->counters.damages++;
     for (uint32_t i = 0; i < repair->count; i++) {
         if (repair->queue[i].log_id == log->id && repair->queue[i].base_pos == base_pos)

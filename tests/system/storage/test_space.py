@@ -66,6 +66,8 @@ def all_disks_are_full(cluster, is_leader_first=False):
         # A leader that is elected while a majority is full may answer no tail query (docs/internals/edge-cases.md).
         if cluster.leader() is last_leader:
             reads_go_on(cluster, leader if is_leader_first else None)
+        else:
+            print("# the leader has changed on full disks, so the reads are left out")
 
         for disk in disk_of.values():
             disk.make_room()
