@@ -12,7 +12,7 @@
 /* The state checks the generation again when it applies the commit (KF7). */
 static enum kafka_error committer_check(struct request *request,
                                         const struct offset_commit_request *asked,
-                                        bool is_transactional)
+                                        const struct listing *listing, bool is_transactional)
 {
     struct group *group;
     struct member *member;
@@ -20,8 +20,9 @@ static enum kafka_error committer_check(struct request *request,
     if (error)
         return error;
     if (asked->generation < 0 && (!group || !group->members))
-        return refusal_forbids_commit(request, asked->group, group) ? KAFKA_UNKNOWN_MEMBER_ID
-                                                                    : KAFKA_OK;
+        return refusal_forbids_commit(request, asked->group, group, listing)
+                   ? KAFKA_UNKNOWN_MEMBER_ID
+                   : KAFKA_OK;
     if (!group)
         return KAFKA_ILLEGAL_GENERATION;
     if (is_transactional && asked->generation < 0 && !asked->member[0] && !asked->instance)
@@ -72,7 +73,7 @@ static void commit(struct request *request, const struct offset_commit_request *
                     item->partition->key, given->offset, given->metadata, given->leader_epoch, 0};
         }
     }
-    enum kafka_error error = committer_check(request, asked, command.transaction != NULL);
+    enum kafka_error error = committer_check(request, asked, &listing, command.transaction != NULL);
     if (!error && command.offsets_count > 0)
         error = group_command(request, command.group,
                               command.transaction ? COMMAND_TXN_OFFSETS : COMMAND_COMMIT, &command)

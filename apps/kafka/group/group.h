@@ -102,7 +102,7 @@ void refusal_note(struct request *request, const char *name, int32_t generation,
 void refusal_forget(struct request *request, const char *name);
 /* For a commit without a generation. `group` may be NULL. */
 bool refusal_forbids_commit(const struct request *request, const char *name,
-                            const struct group *group);
+                            const struct group *group, const struct listing *listing);
 
 /* ---- access.c ---- */
 

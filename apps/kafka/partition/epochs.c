@@ -142,6 +142,18 @@ int32_t epoch_of_commit(const struct partition *partition, int32_t epoch)
                                                                                      : NO_EPOCH;
 }
 
+/* Only the state knows of `leat log new-history`, and only the log knows of a fork that the state
+ * was deleted after. */
+bool partition_has_forked(const struct partition *partition)
+{
+    struct pool pool = {0};
+    struct leat_log_info info;
+    bool has_former_epoch = epochs_load(partition, &pool).former_count > 0;
+    pool_release(&pool);
+    return has_former_epoch || (leat_log_info(kafka.client, partition->log, &info) == LEAT_OK &&
+                                info.history != 0 && info.fork_offset != UINT64_MAX);
+}
+
 /* A client that learns the leader without an epoch would not ask for one later. */
 const struct gateway_row *partition_leader(const struct partition *partition)
 {

@@ -31,6 +31,8 @@ enum kafka_error epoch_check(const struct owner *owner, int32_t epoch);
 int64_t epoch_end(const struct owner *owner, int32_t epoch);
 /* What a consumer is told of the epoch that was committed with an offset. */
 int32_t epoch_of_commit(const struct partition *partition, int32_t epoch);
+/* Whether the partition is known to have had another history. */
+bool partition_has_forked(const struct partition *partition);
 
 /* The gateway that clients are sent to, or NULL. */
 const struct gateway_row *partition_leader(const struct partition *partition);

@@ -162,9 +162,9 @@ def kf17_a_refused_member_cannot_commit_without_a_generation(cluster: Cluster) -
         equal((member.join().joined().error, member.sync(member)), ("OK", b"0"))
         return member
 
-    def commit(member: Member, offset: int, has_generation: bool = False) -> str:
+    def commit(member: Member, offset: int, has_generation: bool = False, name: str = topic) -> str:
         who = member.who if has_generation else {"group": member.who["group"], "generation": -1}
-        return str(only(member.connection("offset_commit", **who, topics=one(topic, offset=offset))).error)
+        return str(only(member.connection("offset_commit", **who, topics=one(name, offset=offset))).error)
 
     beats, commits = member_of("beats"), member_of("commits")
     equal([commit(member, 20, has_generation=True) for member in (beats, commits)], ["OK", "OK"])
@@ -185,6 +185,12 @@ def kf17_a_refused_member_cannot_commit_without_a_generation(cluster: Cluster) -
     until(lambda: slow.connection("describe_groups", groups=["slow"]).groups[0].state == "Empty", "the expiry")
     equal((slow.beat(), commit(slow, 7)), ("UNKNOWN_MEMBER_ID", "OK"))
     equal(scene.offsets(topic, "beats", "commits", "slow"), [3, 6, 7])
+
+    deleted, unforked = member_of("deleted"), scene.topic(5)
+    equal(deleted.connection("leave_group", 2, **deleted.who).error, "OK")
+    equal(deleted.connection("delete_groups", groups=["deleted"]).groups[0].error, "OK")
+    equal((deleted.beat(), commit(deleted, 4)), ("UNKNOWN_MEMBER_ID", "UNKNOWN_MEMBER_ID"))
+    equal((commit(deleted, 4, name=unforked), scene.offsets(unforked, "deleted")), ("OK", [4]))
 
 
 if __name__ == "__main__":
