@@ -184,8 +184,9 @@ static void group_fetch(struct request *request, bool is_current, struct offset_
 void handle_offset_fetch(struct request *request, const struct offset_fetch_request *asked,
                          struct offset_fetch_response *answer)
 {
-    /* Pass a barrier first, so that a lagging gateway gives no stale offsets (KF5). */
-    bool is_current = request_barrier(request);
+    /* A lagging gateway must give no stale offsets (KF5), nor those of a partition that was
+     * restored since it last read the catalogue (HI7). */
+    bool is_current = request_sync(request) && request_barrier(request);
     if (!asked->groups) {
         struct committed_group one = {0};
         group_fetch(request, is_current, *asked, &one);
