@@ -143,8 +143,9 @@ int main(int count, char **arguments)
     keeper.memory_bytes = memory_mib << 20;
     keeper.bytes_per_s = rate_mib << 20;
     /* By default, glibc moves segments, catalogues and a client's tables to the heap after the
-     * first free(). Each thread's heap would then keep the most that it has ever held. */
+     * first free(). And a heap for each thread would keep the most that it has ever held. */
     (void)mallopt(M_MMAP_THRESHOLD, 128 << 10);
+    (void)mallopt(M_ARENA_MAX, 1);
     leat_stderr_start();
     sigemptyset(&signals);
     sigaddset(&signals, SIGTERM);
@@ -162,6 +163,7 @@ int main(int count, char **arguments)
     keeper_say("started");
     while (!stops) {
         keeper_round(&keeper);
+        (void)malloc_trim(0); /* a large reply leaves free pages below blocks that stay */
         rest(tiering.interval_ms, &signals);
     }
     keeper_detach(&keeper);
