@@ -90,8 +90,12 @@ class Program:
 class Server(Program):
     """Its pause is long enough for a busy machine, unless the test gives options of its own."""
 
-    def __init__(self, node: Node, *options: object, allow: str = f"101:{SERIAL},102") -> None:
+    def __init__(self, node: Node, *options: object, allow: str = f"101:{SERIAL},102",
+                 replaces: "Server | None" = None) -> None:
         super().__init__(node.cluster, f"serve{node.id}")
+        if replaces:
+            replaces.stop()
+            self.port, self.address = replaces.port, replaces.address
         self.id = node.id
         self.spawn(LEAT, "standby", "serve", "--config", node.config, "--listen", self.address, "--allow", allow,
                    *(options or ("--pause", "200ms")))

@@ -267,6 +267,21 @@ def own_replicas(cluster):
     same(copies(), [[1], [2], [3]])
 
 
+def address_of_another_node(cluster):
+    """As after a node's replacement. The server that has given the log until then fails."""
+    one, two, three = found(cluster), *cluster.nodes[1:3]
+    log = create(one, "placed", on=[1, 2, 4])
+    until(lambda: not three.state(log), "the log to leave node 3")
+    append(one, log, ["first"])
+    servers = [Server(three), Server(three), Server(one)]
+    host = Host(cluster).follow(*servers)
+    same(host.catch_up()["placed"]["next_offset"], 1)
+    Server(two, replaces=servers[1])
+    servers[2].kill()
+    append(one, log, ["second"])
+    same(host.catch_up()["placed"]["next_offset"], 2)
+
+
 def failing_nodes(cluster):
     """The first server's replica is damaged. Later its node dies, and starts again."""
     one, two = found(cluster), cluster.nodes[1]
@@ -317,6 +332,7 @@ TESTS = [
     ("sb11 a server accepts only the listed certificates", refused_followers, settings(1)),
     ("sb11 a follower refuses a removed or revoked server", refused_servers, settings(1)),
     ("sb12 each log comes from a node that has it", own_replicas, settings()),
+    ("sb12 an address passes to another node", address_of_another_node, settings(5)),
     ("another server stands in for a damaged replica or a dead node", failing_nodes, settings()),
     ("bad options and a missing certificate are refused", bad_input, settings(0)),
 ]

@@ -175,13 +175,9 @@ int follow_copy(struct follower *follower)
         bool is_offered = false;
         for (uint32_t j = 0; j < follower->server_count; j++)
             is_offered |= follow_server_has(&follower->servers[j], log);
+        follow_servers_forget(follower);
         if (is_offered && request.error != LEAT_OK)
             return request.error;
-        /* A server's node may have been replaced by one with another id. */
-        for (uint32_t j = 0; j < follower->server_count; j++) {
-            if (follower->servers[j].link.socket < 0)
-                follower->servers[j].node_id = 0;
-        }
         return standby_fail(follower->state.delay, LEAT_ENOTFOUND,
                             "no server has a replica of log '%s': run leat standby serve beside "
                             "node %u, and add it to --from",

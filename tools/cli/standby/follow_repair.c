@@ -100,6 +100,7 @@ static int servers_fetch(struct repair *repair, const struct standby_log *placed
             segment_fetch(repair, server) == LEAT_OK)
             return LEAT_OK;
     }
+    follow_servers_forget(follower);
     return FOLLOW_FAIL(follower, LEAT_ENOTFOUND, "no server has a replica of that log");
 }
 

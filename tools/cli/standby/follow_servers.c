@@ -105,14 +105,19 @@ int follow_server_fail(struct follower *follower, struct follow_server *server, 
     return FOLLOW_FAIL(follower, rc, "%s: %s", server->name, server->link.error);
 }
 
-int follow_server_open(struct follower *follower, struct follow_server *server)
+static bool server_is_linked(struct follow_server *server)
 {
-    server->link.until_ns = follower->round_until_ns;
     /* A server sends nothing unasked. So it has closed the link, as it does with an unused one. */
     if (server->link.socket >= 0 &&
         poll(&(struct pollfd){server->link.socket, POLLIN, 0}, 1, 0) > 0)
         standby_link_close(&server->link);
-    if (server->link.socket >= 0)
+    return server->link.socket >= 0;
+}
+
+int follow_server_open(struct follower *follower, struct follow_server *server)
+{
+    server->link.until_ns = follower->round_until_ns;
+    if (server_is_linked(server))
         return LEAT_OK;
     if (standby_now_ns() < server->retry_ns)
         return FOLLOW_FAIL(follower, server->error, "%s: %s", server->name, server->link.error);
@@ -129,6 +134,20 @@ void follow_servers_judge(struct follower *follower)
             (server_judge(follower->stored, server, &serial_min) != LEAT_OK ||
              leat_tls_peer_serial(server->link.tls) < serial_min))
             standby_link_close(&server->link);
+    }
+}
+
+void follow_servers_forget(struct follower *follower)
+{
+    for (uint32_t i = 0; i < follower->server_count; i++) {
+        struct follow_server *server = &follower->servers[i];
+        uint64_t serial_min;
+        /* A host that has lost power does not close its link. */
+        if (server_is_linked(server) &&
+            server_judge(follower->target, server, &serial_min) != LEAT_OK)
+            standby_link_close(&server->link);
+        if (server->link.socket < 0)
+            server->node_id = 0;
     }
 }
 

@@ -99,6 +99,9 @@ int follow_server_open(struct follower *follower, struct follow_server *server);
 int follow_server_fail(struct follower *follower, struct follow_server *server, int rc);
 /* Closes the links to servers that the stored cut has removed or revoked. */
 void follow_servers_judge(struct follower *follower);
+/* For when no server has given a log. An address may belong to another node by now, so the next
+ * attempt also asks each server that has no link (SB12). */
+void follow_servers_forget(struct follower *follower);
 /* Makes the next server the chosen one. */
 void follow_servers_next(struct follower *follower);
 /* Gets a cut from the first server that gives one, and makes that the chosen one. The caller frees
