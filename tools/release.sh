@@ -25,6 +25,11 @@ mkdir -p "$out"
 : >"$out/summary.txt"
 trap 'echo "FAILED or interrupted: $step" >>"$out/summary.txt"; echo; cat "$out/summary.txt"' EXIT
 
+# The installed packages are an input of every test. If the figures' step added some,
+# the next run would repeat all tests.
+step=installation
+tools/deps.sh --all-tests --compare --soak
+
 step=tests
 tools/test.sh --release | tee "$out/tests.txt"
 grep -E '^(program:|stage) |^[0-9]+ passed, ' "$out/tests.txt" >>"$out/summary.txt"

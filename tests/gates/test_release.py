@@ -48,6 +48,7 @@ class Repository:
             self.script(path, "true")
         self.write("tests/system/objects.py", "")
         self.script("build/bin/ninja", "true")
+        self.script("tools/deps.sh", 'echo "$*" >build/installed')
         self.script("tools/clean_debian.sh", self.stand_in("packages"))
         tests = [{"name": name, "cmd": ["sh", "-c", self.stand_in(name)], "suite": [suite], "workdir": folder,
                   "env": {}, "timeout": 60, "priority": 0, "is_parallel": False, "protocol": "exitcode", "depends": []}
@@ -103,6 +104,7 @@ def a_release_resumes_and_repeats_only_what_changed(folder: str) -> None:
         return output.rpartition("\n\n")[2]
     source.write("build/fail", "system")
     assert "FAILED or interrupted: tests" in release(False, {"docs", "system"})
+    assert "--compare" in (source.root / "build/installed").read_text(encoding="utf-8")  # the tests' records need it
     source.write("build/fail", "")
     assert "FAILED or interrupted: packages" in release(False, {"system", "packages"}, stop_at="packages")
     source.script("build/bench/cipher", "false")
