@@ -11,6 +11,7 @@
 #include "base/system/now.h"
 #include "base/layout/trim.h"
 #include "compact/compact_private.h"
+#include "include/client/inspect.h"
 #include "include/client/stamp.h"
 #include "leat/admin.h"
 #include "leat/owner.h"
@@ -88,6 +89,7 @@ static int place_find(const struct compaction *compaction, enum leat_from from, 
     if (rc != LEAT_OK)
         return rc;
     leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
+    client_reader_expect(reader, compaction->end_position);
     do
         rc = leat_reader_next(reader, &record);
     while (rc == LEAT_ETRIMMED ||
@@ -131,6 +133,7 @@ static int survey(struct compaction *compaction, struct place *ret_first, struct
     }
     rc = topic_log_end(compaction->client, compaction->log, deadline_of(compaction),
                        &ret_end->position, &ret_end->offset);
+    compaction->end_position = ret_end->position;
     if (rc == LEAT_OK)
         rc = place_find(compaction, LEAT_FROM_OFFSET, view->manifest.cut, ret_end, ret_first);
     if (rc != LEAT_OK)

@@ -98,6 +98,7 @@ struct compaction {
     uint64_t spared_bytes;  /* that only CP6 and CP7 have kept beyond retention_bytes */
     struct image_view view; /* without a manifest if its image is of no use */
     uint64_t first;         /* the first record that the previous image does not stand for */
+    uint64_t end_position;  /* of the partition, when it was last asked for */
     uint64_t cut;
     uint64_t excess_bytes;      /* that the oldest entries must still give up */
     uint64_t late_end_position; /* of the oldest segment, if that must go; else 0 */

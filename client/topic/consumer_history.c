@@ -26,14 +26,18 @@ struct source {
     uint32_t log, image_log;
     const struct leat_uuid *uuid;
     uint64_t deadline_ns, store_until_ns;
+    uint64_t end_position; /* from a tail query, or 0 */
 };
 
 static struct source source_of(const struct leat_topic *topic, uint32_t partition,
                                uint64_t deadline_ns, uint64_t store_until_ns)
 {
-    return (struct source){
-        topic->client, topic->logs[partition], topic->images[partition], &topic->uuids[partition],
-        deadline_ns,   store_until_ns};
+    return (struct source){.client = topic->client,
+                           .log = topic->logs[partition],
+                           .image_log = topic->images[partition],
+                           .uuid = &topic->uuids[partition],
+                           .deadline_ns = deadline_ns,
+                           .store_until_ns = store_until_ns};
 }
 
 /* The first record of this node's copy at `from` and `value`. */
@@ -47,6 +51,7 @@ static int look_once(const struct source *source, enum leat_from from, uint64_t 
     if (rc != LEAT_OK)
         return rc;
     leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
+    client_reader_expect(reader, source->end_position);
     do
         rc = leat_reader_next(reader, &record);
     while (rc == LEAT_ETRIMMED && from != LEAT_FROM_OFFSET);
@@ -317,9 +322,10 @@ int history_resume(const struct leat_topic *topic, const struct consumer_stored 
 static int topic_is_restored(const struct leat_topic *topic, uint64_t deadline_ns)
 {
     for (uint32_t i = 0; i < topic->count; i++) {
-        const struct source source = source_of(topic, i, deadline_ns, READER_STORE_PATIENT);
+        struct source source = source_of(topic, i, deadline_ns, READER_STORE_PATIENT);
         struct sight first;
-        int rc = topic_log_end(topic->client, topic->logs[i], deadline_ns, NULL, NULL);
+        int rc =
+            topic_log_end(topic->client, topic->logs[i], deadline_ns, &source.end_position, NULL);
         if (rc == LEAT_OK)
             rc = look(&source, LEAT_FROM_START, 0, &first);
         if (rc != LEAT_OK)
@@ -443,7 +449,8 @@ static int deferred_run(void *argument)
                                   now_ns,
                                   reader->store_until_ns != READER_STORE_PATIENT
                                       ? reader->store_until_ns
-                                      : now_ns + READER_PATIENCE_NS};
+                                      : now_ns + READER_PATIENCE_NS,
+                                  .end_position = 0};
     struct consumer_resume resume;
     int rc = resume_find(&source, &lane->place, true, &resume);
     if (rc != LEAT_OK)

@@ -8,7 +8,7 @@
 #include "topic/topic_private.h"
 
 static int offset_search(struct leat_client *client, uint32_t log, enum leat_from from,
-                         uint64_t value, uint64_t *ret_offset)
+                         uint64_t value, uint64_t end_position, uint64_t *ret_offset)
 {
     struct leat_reader *reader;
     struct leat_record record;
@@ -16,6 +16,7 @@ static int offset_search(struct leat_client *client, uint32_t log, enum leat_fro
     if (rc != LEAT_OK)
         return rc;
     leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
+    client_reader_expect(reader, end_position);
     do
         rc = leat_reader_next(reader, &record);
     while (rc == LEAT_ETRIMMED);
@@ -49,13 +50,14 @@ static int image_search(struct leat_topic *topic, uint32_t partition, uint64_t t
 }
 
 static int offset_find(struct leat_topic *topic, uint32_t partition, enum leat_from from,
-                       uint64_t value, uint64_t deadline_ns, uint64_t *ret_offset)
+                       uint64_t value, uint64_t end_position, uint64_t deadline_ns,
+                       uint64_t *ret_offset)
 {
     uint32_t log = topic->logs[partition];
     uint64_t offset = 0, oldest = 0;
-    int rc = offset_search(topic->client, log, from, value, &offset);
+    int rc = offset_search(topic->client, log, from, value, end_position, &offset);
     if (rc == LEAT_OK && topic->images[partition] != 0)
-        rc = offset_search(topic->client, log, LEAT_FROM_START, 0, &oldest);
+        rc = offset_search(topic->client, log, LEAT_FROM_START, 0, end_position, &oldest);
     if (rc == LEAT_OK && oldest > 0 && offset <= oldest)
         rc = image_search(topic, partition, value, deadline_ns, &offset);
     if (rc == LEAT_OK)
@@ -80,12 +82,13 @@ int leat_topic_offset(struct leat_topic *topic, uint32_t partition, enum leat_fr
     }
     if (from == LEAT_FROM_END)
         return topic_log_end(topic->client, log, deadline_ns, NULL, ret_offset);
+    uint64_t end_position = 0;
     if (from == LEAT_FROM_TIME) /* a copy that lags would give its own end */
-        rc = topic_log_end(topic->client, log, deadline_ns, NULL, NULL);
+        rc = topic_log_end(topic->client, log, deadline_ns, &end_position, NULL);
     if (rc != LEAT_OK)
         return rc;
     do
-        rc = offset_find(topic, partition, from, value, deadline_ns, ret_offset);
+        rc = offset_find(topic, partition, from, value, end_position, deadline_ns, ret_offset);
     while (topic_retries(topic->client, rc, deadline_ns));
     return rc == LEAT_EAGAIN || rc == LEAT_EVERIFYING ? LEAT_EDEADLINE : rc;
 }

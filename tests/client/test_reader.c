@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <limits.h>
 
+#include "client/inspect.h"
 #include "records.h"
 
 static void test_empty_log_then_live(void **state)
@@ -123,6 +124,28 @@ static void test_a_node_that_knows_less_is_no_end(void **state)
     expect(reader, 5, 10);
     expect_error(reader, LEAT_EAGAIN);
     leat_reader_close(reader);
+}
+
+/* A tail query has given the end, and then the node has started again with a shorter copy. */
+static void test_a_copy_below_the_expected_end_is_no_end(void **state)
+{
+    (void)state;
+    write_records(5);
+    uint64_t middle = node->log.chain.position;
+    write_records(5);
+    struct leat_reader *unplaced = open_reader(LEAT_FROM_OFFSET, 0, LEAT_ACK_DURABLE);
+    client_reader_expect(unplaced, node->log.chain.position);
+    expect_error(unplaced, LEAT_ENONODE);
+    fake_log_commit(&node->log, middle, middle);
+    struct leat_reader *placed = open_reader(LEAT_FROM_OFFSET, 7, LEAT_ACK_DURABLE);
+    client_reader_expect(placed, node->log.chain.position);
+    expect_error(placed, LEAT_ENONODE);
+    commit_all();
+    expect(unplaced, 0, 10);
+    expect(placed, 7, 10);
+    expect_error(placed, LEAT_EAGAIN);
+    leat_reader_close(unplaced);
+    leat_reader_close(placed);
 }
 
 static void test_seek_by_offset(void **state)
@@ -421,6 +444,7 @@ int main(void)
         WITH_NODE(test_a_segment_is_waited_for),
         WITH_NODE(test_a_node_that_went_is_no_end),
         WITH_NODE(test_a_node_that_knows_less_is_no_end),
+        WITH_NODE(test_a_copy_below_the_expected_end_is_no_end),
         WITH_NODE(test_seek_by_offset),
         WITH_NODE(test_trimmed),
         WITH_NODE(test_trimmed_before_what_is_wanted),

@@ -18,4 +18,9 @@ typedef void client_frame_observer(void *context, uint64_t position, const struc
 void client_reader_observe(struct leat_reader *reader, client_frame_observer *observer,
                            void *context);
 
+/* For a reader that will take LEAT_EAGAIN for the log's end. `position` is the answer of a durable
+ * tail query. Below it, the reader now gets LEAT_ENONODE instead. The query has waited for the
+ * node's copy, but a node that starts again can have a shorter one, such as a new tail cache. */
+void client_reader_expect(struct leat_reader *reader, uint64_t position);
+
 #endif

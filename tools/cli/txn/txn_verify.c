@@ -96,10 +96,11 @@ static int log_read(struct check *check, struct checked_log *log)
         return rc;
     leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
     client_reader_observe(reader, frame_take, log);
+    client_reader_expect(reader, log->end_pos);
     uint64_t seen_pos = 0, moved_ns = leat_clock_monotonic_ns();
     while (rc == LEAT_OK && log->read_pos < log->end_pos && !cli_interrupted) {
         rc = leat_reader_next(reader, &record);
-        if (rc == LEAT_EAGAIN) /* the end, and the tail query has waited for this node */
+        if (rc == LEAT_EAGAIN)
             break;
         if (rc == LEAT_ETRIMMED)
             log->begin_pos = UINT64_MAX;
