@@ -547,6 +547,16 @@ bool clients_scribble_record(const uint8_t *bytes)
     return true;
 }
 
+void clients_confine_record(const uint8_t *bytes)
+{
+    const struct client_rings *rings = dishonest_rings();
+    if (draw.stream_ms == 0 || !rings || (uint64_t)(bytes - rings->records) >= SMALL_BYTES)
+        return;
+    struct leat_ring_record *record = (void *)(uintptr_t)bytes;
+    if (record->log_id > draw.logs)
+        record->log_id |= 1u << 31; /* no log has such an id */
+}
+
 void clients_trace(void)
 {
     for (unsigned i = 0; i < all.count; i++) {

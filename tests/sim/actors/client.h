@@ -36,6 +36,9 @@ void clients_leave(unsigned node);
 /* A node is about to load that: if it is the dishonest client's, now and then it changes it. */
 bool clients_scribble_word(const struct leat_ring_word *word);
 bool clients_scribble_record(const uint8_t *bytes);
+/* A changed bit can make a valid append to a topic's log, whose checks know only the records of the
+ * topic's own programs. Such a record is turned to a log that does not exist. */
+void clients_confine_record(const uint8_t *bytes);
 /* True when all appends of the draw were started and have ended. */
 bool clients_are_done(void);
 /* What each waits for. */

@@ -141,8 +141,14 @@ static bool log_visit(struct stream_life *life, uint32_t log,
 static void copy_look(const struct leat_record *record, void *context)
 {
     uint64_t *copied = context;
-    struct stream_place place;
-    memcpy(&place, record->data, sizeof(place));
+    struct stream_place place = {.partition = STREAM_PARTITIONS_MAX};
+    if (record->length == sizeof(place))
+        memcpy(&place, record->data, sizeof(place));
+    if (place.partition >= STREAM_PARTITIONS_MAX) {
+        world_fail("CG1", "no member has written offset %lu of the group's output",
+                   (unsigned long)record->offset);
+        return;
+    }
     if (place.offset != copied[place.partition])
         world_fail("CG1", "the group copies offset %lu of partition %lu where %lu is next",
                    (unsigned long)place.offset, (unsigned long)place.partition,

@@ -33,6 +33,8 @@ void __wrap_shared_record(const uint8_t *at, struct leat_ring_record *ret_record
 {
     if (draw.scribble_ms > 0 && faults_are_on())
         fault_counts.scribble += clients_scribble_record(at);
+    if (draw.scribble_ms > 0)
+        clients_confine_record(at);
     __real_shared_record(at, ret_record);
 }
 
