@@ -400,8 +400,15 @@ void scene_doubt(void)
     for (uint64_t i = 1; i < wrong; i++, world_sleep(random_below(SECOND / 10)))
         add_once(caller);
     observed.may_halt = observed.may_dissent = true;
-    REQUIRE(finish(caller, offer(caller, VERB_SPELL, 0), SECOND, "SD4"), "SD1",
+    struct call *call = offer(caller, VERB_SPELL, 0);
+    const struct leat_reply reply = take(caller, SECOND, "SD4");
+    /* An earlier call can make the digest due at once. Then the session may end first. */
+    REQUIRE(reply.kind == LEAT_REPLY_CALL &&
+                (reply.error == LEAT_OK || (reply.error == LEAT_ENOSESSION && wrong > 1)),
+            "SD4", "a call ends with %s", leat_error_name(reply.error));
+    REQUIRE(reply.error != LEAT_OK || reply.offset == UINT64_MAX, "SD1",
             "a reply comes through the log");
+    call_end(call, &reply);
     bool dies = one_in(2);
     if (dies)
         world_kill(&local->program);
@@ -415,8 +422,9 @@ void scene_doubt(void)
         first = strtoull(range + strlen("of calls "), &range, 10);
         last = strtoull(range + strlen(" to "), NULL, 10);
     }
-    REQUIRE(first <= wrong && last == wrong, "SD4", "call %" PRIu64 " is not named: %s", wrong,
-            (const char *)end.data);
+    uint64_t answered = reply.error == LEAT_OK ? wrong : wrong - 1;
+    REQUIRE(first <= answered && last == answered, "SD4", "call %" PRIu64 " is not named: %s",
+            answered, (const char *)end.data);
     AWAIT(dies || health(process_count == 2 ? PROBLEM_HALTED : PROBLEM_DISSENT), 10, "SD4",
           "health does not know of the difference");
 }
