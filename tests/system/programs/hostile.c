@@ -454,8 +454,9 @@ static void run_logs(unsigned count, uint64_t keeps_mib)
     printf("{\"deleted\":%d,\"log_1\":%d}\n", rc, own);
 }
 
-/* A log that is mapped and deleted. False: it was not made within some seconds. */
-static bool map_and_delete(struct leat_client *client, unsigned number,
+/* A log that is mapped and deleted. False: it was not made within some seconds, or could not be
+ * mapped within `patience_ns`. */
+static bool map_and_delete(struct leat_client *client, unsigned number, uint64_t patience_ns,
                            struct leat_reader **ret_reader)
 {
     struct leat_log_entry entry = {
@@ -464,8 +465,13 @@ static bool map_and_delete(struct leat_client *client, unsigned number,
     char unused[256];
     snprintf(entry.name, sizeof(entry.name), "mapped-%u", number);
     int rc = leat_log_create(socket_path, &entry, 5000000000u, &log, unused, sizeof(unused));
-    if (rc == LEAT_OK)
+    if (rc != LEAT_OK)
+        return false;
+    uint64_t end_ns = hostile_now_ns() + patience_ns;
+    do {
+        (void)leat_poll(client, NULL, 0); /* it attaches again when a replica replaces a cache */
         rc = leat_reader_open(client, log, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, ret_reader);
+    } while (rc != LEAT_OK && hostile_now_ns() < end_ns);
     if (rc == LEAT_OK)
         leat_log_delete(socket_path, log, unused, sizeof(unused));
     return rc == LEAT_OK;
@@ -481,15 +487,14 @@ static void run_maps(unsigned count)
     int rc = leat_attach(&options, &client);
     if (rc != LEAT_OK)
         exit(hostile_fail("attach", rc));
-    while (held < count && held < 64 && map_and_delete(client, held, &readers[held]))
+    while (held < count && held < 64 && map_and_delete(client, held, 0, &readers[held]))
         held++;
     printf("{\"held\":%u}\n", held);
     hold();
     for (unsigned i = 0; i < held; i++)
         leat_reader_close(readers[i]);
-    bool made = false;
-    for (unsigned tries = 0; tries < 10 && !made; tries++)
-        made = map_and_delete(client, count + tries, &last);
+    /* The node notices within about a second. After ten, it would free the bytes anyway. */
+    bool made = map_and_delete(client, count, 5000000000u, &last);
     printf("{\"again\":%d}\n", made);
     leat_reader_close(last);
     leat_detach(client);
