@@ -104,7 +104,11 @@ static void run_stuck(void)
     clients_close(needs_stuck_disk);
     world_run(begun_ns + SIM_S - SIM_MS);
     check_stuck_begin(stuck_node);
-    world_run(begun_ns + SIM_S + handed_ns - SIM_MS);
+    for (uint64_t left_ns = handed_ns; left_ns > 0;) {
+        left_ns -= left_ns < STEP_NS ? left_ns : STEP_NS;
+        world_run(begun_ns + SIM_S + handed_ns - SIM_MS - left_ns);
+        check_stuck_look(stuck_node);
+    }
     check_stuck_end(stuck_node);
     if (!run_until(answered_all_the_same, CONVERGE_NS, &why) && !world.failed) {
         clients_trace();
