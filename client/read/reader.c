@@ -410,12 +410,6 @@ int leat_reader_open(struct leat_client *client, uint32_t log, enum leat_from fr
     return reader_open(client, log, from, value, level, READER_STORE_PATIENT, ret_reader);
 }
 
-void client_reader_expect(struct leat_reader *reader, uint64_t position)
-{
-    if (reader->committed < position)
-        reader->committed = position;
-}
-
 void leat_reader_close(struct leat_reader *reader)
 {
     if (!reader)

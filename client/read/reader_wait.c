@@ -78,6 +78,12 @@ static int reader_try(struct leat_reader *reader, struct leat_record *ret_record
     return rc;
 }
 
+void client_reader_expect(struct leat_reader *reader, uint64_t position)
+{
+    if (reader->committed < position)
+        reader->committed = position;
+}
+
 int leat_reader_next(struct leat_reader *reader, struct leat_record *ret_record)
 {
     int rc = reader->resume ? reader->resume(reader) : LEAT_OK;

@@ -490,71 +490,9 @@ bool clients_fence_one(void)
     return self->process != NULL;
 }
 
-bool clients_scribble_one(void)
+const struct sim_client *clients_dishonest(void)
 {
-    const struct sim_client *self = &all.clients[all.count];
-    if (!self->process || !self->client || self->client->state != CLIENT_UP)
-        return false;
-    struct leat_ring_client *shared = self->client->rings.shared;
-    uint64_t *words[] = {&shared->tail.value, &shared->completion_head.value, &shared->armed.value};
-    uint64_t which = world_draw(STREAM_FAULTS, 5);
-    if (which < 3)
-        *words[which] ^= 1ull << world_draw(STREAM_FAULTS, 64);
-    else
-        self->client->rings.records[world_draw(STREAM_FAULTS, SMALL_BYTES)] ^=
-            (uint8_t)(1u << world_draw(STREAM_FAULTS, 8));
-    return true;
-}
-
-/* Is it about to be loaded from the dishonest client's region, which both processes have at the
- * same place here? Then it may be changed, with this chance. */
-static bool dishonest_may_change(const void *region, uint64_t bytes, const void *loaded,
-                                 uint32_t ppm)
-{
-    return (uint64_t)((const uint8_t *)loaded - (const uint8_t *)region) < bytes &&
-           world_chance(STREAM_CLIENTS, ppm);
-}
-
-static const struct client_rings *dishonest_rings(void)
-{
-    const struct sim_client *self = &all.clients[all.count];
-    bool has_some = self->process && self->client && self->client->state == CLIENT_UP;
-    return has_some ? &self->client->rings : NULL;
-}
-
-bool clients_scribble_word(const struct leat_ring_word *word)
-{
-    const struct client_rings *rings = dishonest_rings();
-    if (!rings || !dishonest_may_change(rings->shared, sizeof(*rings->shared), word, 500))
-        return false;
-    ((struct leat_ring_word *)(uintptr_t)word)->value ^= 1ull << world_draw(STREAM_CLIENTS, 64);
-    return true;
-}
-
-bool clients_scribble_record(const uint8_t *bytes)
-{
-    const struct client_rings *rings = dishonest_rings();
-    uint64_t at = rings ? (uint64_t)(bytes - rings->records) : 0;
-    bool is_near_end = dishonest_is_near_end(at);
-    if (!rings ||
-        !dishonest_may_change(rings->records, SMALL_BYTES, bytes, is_near_end ? 100000 : 2000))
-        return false;
-    struct leat_ring_record *record = (void *)(rings->records + at);
-    if (is_near_end)
-        dishonest_overrun(record, at);
-    else
-        dishonest_twist(record);
-    return true;
-}
-
-void clients_confine_record(const uint8_t *bytes)
-{
-    const struct client_rings *rings = dishonest_rings();
-    if (draw.stream_ms == 0 || !rings || (uint64_t)(bytes - rings->records) >= SMALL_BYTES)
-        return;
-    struct leat_ring_record *record = (void *)(uintptr_t)bytes;
-    if (record->log_id > draw.logs)
-        record->log_id |= 1u << 31; /* no log has such an id */
+    return &all.clients[all.count];
 }
 
 void clients_trace(void)

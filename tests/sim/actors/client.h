@@ -20,6 +20,7 @@ bool clients_switch_one(void);
 /* It starts no append until then. */
 bool clients_rest_one(uint64_t until_ns);
 bool clients_fence_one(void);
+const struct sim_client *clients_dishonest(void);
 /* The dishonest client writes what it likes into the words and records that it shares with its
  * node. */
 bool clients_scribble_one(void);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "client.h"
 #include "client_private.h"
 #include "cluster.h"
 #include "draw.h"
@@ -32,7 +33,7 @@ static int dishonest_start(struct sim_client *self)
 }
 
 /* A bit of what is said of the record that is next for the node, every other time of its length. */
-void dishonest_twist(struct leat_ring_record *record)
+static void dishonest_twist(struct leat_ring_record *record)
 {
     uint64_t byte = world_draw(STREAM_CLIENTS, sizeof(*record));
     if (world_chance(STREAM_CLIENTS, 500000))
@@ -41,13 +42,13 @@ void dishonest_twist(struct leat_ring_record *record)
 }
 
 /* An entry may be longer than what is left of the ring. */
-bool dishonest_is_near_end(uint64_t position)
+static bool dishonest_is_near_end(uint64_t position)
 {
     return SMALL_BYTES - (position & (SMALL_BYTES - 1)) <= draw.entry_kib << 10;
 }
 
 /* It goes on behind the ring's end. */
-void dishonest_overrun(struct leat_ring_record *record, uint64_t position)
+static void dishonest_overrun(struct leat_ring_record *record, uint64_t position)
 {
     record->payload_bytes = (uint32_t)(SMALL_BYTES - (position & (SMALL_BYTES - 1)));
 }
@@ -70,4 +71,71 @@ void dishonest_append(struct sim_client *self)
         }
         process_wake_workers(cluster.nodes[self->node].process);
     }
+}
+
+bool clients_scribble_one(void)
+{
+    const struct sim_client *self = clients_dishonest();
+    if (!self->process || !self->client || self->client->state != CLIENT_UP)
+        return false;
+    struct leat_ring_client *shared = self->client->rings.shared;
+    uint64_t *words[] = {&shared->tail.value, &shared->completion_head.value, &shared->armed.value};
+    uint64_t which = world_draw(STREAM_FAULTS, 5);
+    if (which < 3)
+        *words[which] ^= 1ull << world_draw(STREAM_FAULTS, 64);
+    else
+        self->client->rings.records[world_draw(STREAM_FAULTS, SMALL_BYTES)] ^=
+            (uint8_t)(1u << world_draw(STREAM_FAULTS, 8));
+    return true;
+}
+
+/* Is it about to be loaded from the dishonest client's region, which both processes have at the
+ * same place here? Then it may be changed, with this chance. */
+static bool dishonest_may_change(const void *region, uint64_t bytes, const void *loaded,
+                                 uint32_t ppm)
+{
+    return (uint64_t)((const uint8_t *)loaded - (const uint8_t *)region) < bytes &&
+           world_chance(STREAM_CLIENTS, ppm);
+}
+
+static const struct client_rings *dishonest_rings(void)
+{
+    const struct sim_client *self = clients_dishonest();
+    bool has_some = self->process && self->client && self->client->state == CLIENT_UP;
+    return has_some ? &self->client->rings : NULL;
+}
+
+bool clients_scribble_word(const struct leat_ring_word *word)
+{
+    const struct client_rings *rings = dishonest_rings();
+    if (!rings || !dishonest_may_change(rings->shared, sizeof(*rings->shared), word, 500))
+        return false;
+    ((struct leat_ring_word *)(uintptr_t)word)->value ^= 1ull << world_draw(STREAM_CLIENTS, 64);
+    return true;
+}
+
+bool clients_scribble_record(const uint8_t *bytes)
+{
+    const struct client_rings *rings = dishonest_rings();
+    uint64_t at = rings ? (uint64_t)(bytes - rings->records) : 0;
+    bool is_near_end = dishonest_is_near_end(at);
+    if (!rings ||
+        !dishonest_may_change(rings->records, SMALL_BYTES, bytes, is_near_end ? 100000 : 2000))
+        return false;
+    struct leat_ring_record *record = (void *)(rings->records + at);
+    if (is_near_end)
+        dishonest_overrun(record, at);
+    else
+        dishonest_twist(record);
+    return true;
+}
+
+void clients_confine_record(const uint8_t *bytes)
+{
+    const struct client_rings *rings = dishonest_rings();
+    if (draw.stream_ms == 0 || !rings || (uint64_t)(bytes - rings->records) >= SMALL_BYTES)
+        return;
+    struct leat_ring_record *record = (void *)(uintptr_t)bytes;
+    if (record->log_id > draw.logs)
+        record->log_id |= 1u << 31; /* no log has such an id */
 }

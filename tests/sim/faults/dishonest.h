@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The appends of the client that breaks the ring protocol.
+ * The client that breaks the ring protocol: its appends, and what it changes in its rings. Code
+ * that includes the node's headers cannot include this one, so client.h declares those changes.
  */
 #ifndef LEAT_SIM_DISHONEST_H
 #define LEAT_SIM_DISHONEST_H
@@ -12,8 +13,5 @@
 
 /* Starts an append, and now and then corrupts its header. */
 void dishonest_append(struct sim_client *self);
-void dishonest_twist(struct leat_ring_record *record);
-bool dishonest_is_near_end(uint64_t position);
-void dishonest_overrun(struct leat_ring_record *record, uint64_t position);
 
 #endif
