@@ -18,6 +18,7 @@ static struct copies {
     struct tail *tails; /* ascending by `at` */
     uint32_t first, count, room;
     uint64_t cut_epoch, cut_pos;
+    uint64_t newest_at; /* of the record that `installed` is from */
     bool installed;
 } all[SIM_HOSTS_MAX][LEDGER_LOGS_MAX];
 
@@ -75,11 +76,13 @@ static void entry_complete(struct copies *copies, const struct leat_journal_entr
         *copies = (struct copies){.tails = copies->tails, .room = copies->room};
         return;
     }
-    if (entry->cut_epoch >=
-        copies->cut_epoch) { /* else it is of before a cut, and completes late */
+    /* Otherwise it completes after a newer one, such as that of a cut or an install. */
+    if (entry->cut_epoch > copies->cut_epoch ||
+        (entry->cut_epoch == copies->cut_epoch && record_at >= copies->newest_at)) {
         if (installed && !copies->installed)
             copies->first = copies->count;
         copies->installed = installed;
+        copies->newest_at = record_at;
     }
     if (entry->cut_epoch > copies->cut_epoch) {
         for (uint32_t i = copies->first; i < copies->count; i++)
@@ -129,7 +132,7 @@ void copies_found(unsigned node, const struct leat_storage *storage, const struc
     struct leat_peek_entry *found = sim_new(count * sizeof(*found));
     leat_peek_entries(storage, log, found, count);
     copies->first = copies->count = 0;
-    copies->cut_epoch = 0;
+    copies->cut_epoch = copies->newest_at = 0;
     copies->installed = false;
     while (count-- > 0)
         entry_complete(copies, found[count].entry, found[count].record_at, found[count].offset);
