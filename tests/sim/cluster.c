@@ -460,6 +460,7 @@ bool cluster_clone(struct sim_node *node)
         return false;
     (void)node_new(SIM_CLONE);
     clone->config.node_id = cluster.cloned->config.node_id;
+    clone->config.security = cluster.cloned->config.security; /* its certificate, or none */
     files_restore(&clone->host, clone->image);
     clone->image = NULL;
     clone->victim = clone->host.hurt = true; /* nobody asks that it starts */

@@ -45,7 +45,7 @@ void sealing_configure(struct sim_node *node)
 {
     struct leat_config *config = &node->config;
     bool is_founder = node->host.number < draw.nodes;
-    if (draw.encrypt == 0 ||
+    if (draw.encrypt == 0 || node->host.number == SIM_CLONE ||
         (draw.encrypt == 2 && is_founder && world_draw(STREAM_SEALING, 4) == 0))
         return;
     if (draw.encrypt == 2) /* a file that omits a peer would end the migration too early */
