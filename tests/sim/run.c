@@ -119,6 +119,19 @@ static void run_stuck(void)
         world_fail("L1", "a cluster whose stuck disk goes on does not converge: %s", why);
 }
 
+/* A node without a replica fetches the log, which takes seconds for each segment on a long link. So
+ * READ_NS limits only the time without any record. */
+static bool readers_finish(const char **ret_why)
+{
+    uint64_t records;
+    do {
+        records = readers_records();
+        if (run_until(readers_are_done, READ_NS, ret_why))
+            return true;
+    } while (readers_records() != records && !world.failed);
+    return false;
+}
+
 /* Half of the runs cut one node off meanwhile, for longer than it waits before it seeks votes. */
 static void run_quiet(void)
 {
@@ -413,7 +426,7 @@ static void run_phases(void)
     check_txn_audit();
     run_quiet();
     readers_begin(true);
-    if (!run_until(readers_are_done, READ_NS, &why) && !world.failed)
+    if (!readers_finish(&why) && !world.failed)
         world_fail("L1", "the logs of a healed cluster cannot be read: %s", why);
     passing_audit_begin();
     /* Convergence does not wait for these logs, whose election may take raft.recovery_wait. */

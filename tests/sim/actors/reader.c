@@ -303,6 +303,8 @@ static unsigned reading;
 static const char *why;     /* not yet */
 static uint64_t logs_there; /* one that is being made just now, after all, need not be everywhere */
 
+static uint64_t records_read;
+
 /* Reads on from the offset that is expected next; LEAT_EAGAIN: to the log's end. */
 static int read_on(struct leat_client *client, unsigned node, uint32_t log, enum leat_from from,
                    uint64_t *expected)
@@ -329,6 +331,7 @@ static int read_on(struct leat_client *client, unsigned node, uint32_t log, enum
             world_fail("C6", "offset %lu of log %u is read on node %u as another record",
                        (unsigned long)record.offset, log, node + 1);
         *expected = record.offset + 1;
+        records_read++;
     }
     leat_reader_close(reader);
     return rc;
@@ -450,6 +453,11 @@ void readers_begin(bool whole)
             process_start(&cluster.nodes[i].host, reader_main, (void *)(uintptr_t)i);
         process->ended = reader_ended;
     }
+}
+
+uint64_t readers_records(void)
+{
+    return records_read;
 }
 
 bool readers_are_done(const char **ret_why)

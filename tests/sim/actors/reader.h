@@ -6,6 +6,7 @@
 #define LEAT_SIM_READER_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 /* By the draw: they follow logs, and start again elsewhere when they die, until they are stopped.
  */
@@ -17,5 +18,7 @@ void followers_stop(void);
  * the cluster has halted, and what there is to be read has to be right. */
 void readers_begin(bool whole);
 bool readers_are_done(const char **ret_why);
+/* How many they have read together. */
+uint64_t readers_records(void);
 
 #endif
