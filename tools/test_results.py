@@ -23,6 +23,7 @@ from test_jobs import Job, read
 
 Result = dict[str, Any]
 PACKAGES = Path("/var/lib/dpkg/status")
+SIMULATORS = "tests/sim/", "tests/service_sim/"
 SETTINGS = re.compile(r"LEAT_(?!BUILD_ROOT|TEST_PATIENCE|TEST_RAMDISK)")  # variables that change what a test does
 
 
@@ -80,9 +81,14 @@ class Results:
             used |= found
             names = set().union(*(modules_named_in(self.root / path) for path in found))
             found = {path for path, name in self.modules.items() if name in names} - used
+        if not used:
+            return list(self.files)
         # A script can build and run any part of the product, but only the other test scripts that it names.
+        # The simulators are no part of the product.
+        simulates = any(path.startswith((*SIMULATORS, "tests/gates/")) for path in named | used)
         return [path for path in self.files
-                if not used or path in used or not self.modules.get(path, "").startswith("test_")]
+                if path in used or not (self.modules.get(path, "").startswith("test_")
+                                        or (path.startswith(SIMULATORS) and not simulates))]
 
     def entry_of(self, job: Job, inputs: list[str]) -> Path:
         settings = {name: os.environ[name] for name in sorted(filter(SETTINGS.match, os.environ))}

@@ -54,13 +54,16 @@ def a_record_follows_its_inputs(folder):
     results, result = write("tests/system/test_a.py", "import test_b"), {"duration": 1}
     for path, is_input in (("node/node.c", True), ("tests/system/test_b.py", True), ("tests/system/cluster.py", True),
                            ("tools/meson.build", True), ("tools/deps.sh", True), ("../plain/program", True),
-                           ("tests/system/test_c.py", False), ("new/main.c", True),
+                           ("tests/system/test_c.py", False), ("new/main.c", True), ("tests/sim/run.c", False),
                            ("README.md", not test_hiding.can_hide())):
         results.store(job, result, True)
         results = write(path, "new")
         assert (results.find(job) is None) == is_input, path
     assert "tools/deps.sh" in results.inputs_of(Job("sim", "", Kind.BACKGROUND, job.build, ["gate"], is_gate=True))
     assert "tests/system/test_c.py" in results.inputs_of(replace(job, programs=[])), "a linter reads every file"
+    write("tests/sim/test_d.py", "")
+    simulates = replace(job, command=[f"{root}/tests/sim/test_d.py"])
+    assert "tests/sim/run.c" in Results(root, 0).inputs_of(simulates)
     compiled = set(results.inputs_of(replace(job, command=[str(job.programs[0]), "../source/new/main.c"])))
     assert {"tools/deps.sh", "new/main.c"} <= compiled and "node/node.c" not in compiled, compiled
     write("../plain/tests/sim/leat-sim", "")
