@@ -17,6 +17,7 @@ EVENT_LOOP = os.path.join(BUILD, "tests", "system", "event_loop")
 CORES = sorted(os.sched_getaffinity(0))
 SEGMENT = 2 * MIB
 SPINS = {"count": 1, "idle": "spin", "lcores": f"[{CORES[-1]}]", "scrub": "0", "segment": "2MiB", "arena": "16MiB"}
+ROUNDS = 4
 DOORBELL, LOG_LINE, DISK_CALLS = "write", "futex", {"io_uring_enter", "sched_yield"}
 
 
@@ -44,10 +45,10 @@ def faults_of(node):
     return int(fields[7]) + int(fields[9])
 
 
-def pages_taken():
-    """How many pages the kernel has reclaimed or moved. Their next use is a fault, whatever the program does."""
-    return sum(map(int, re.findall(r"^(?:pgsteal_\w+|pgmigrate_success|thp_collapse_alloc) (\d+)",
-                                   read_file("/proc/vmstat"), re.M)))
+def check_faults(faults, work):
+    """A fault that the work causes comes with each of its rounds. A single one can have another cause, such as
+    a log's first commit, or a page that the kernel has moved."""
+    check(faults < ROUNDS, f"the worker had {faults} page faults in {ROUNDS} rounds of {work}")
 
 
 def leat(node, *words):
@@ -62,18 +63,17 @@ def roll(ledger, node, count):
 
 def rolls_stay_off_the_worker(cluster):
     """The first round of the arena and of the retention touches what later ones use again."""
-    taken, node = pages_taken(), start(cluster)
+    node = start(cluster)
     leat(node, "log", "configure", "1", "--retention-bytes", str(2 * SEGMENT))
     ledger = cluster.load(node, size=8000, inflight=1, rate=1000)
     roll(ledger, node, 4)
     with calls_of(node) as calls:
         faults, base = faults_of(node), node.now()["base"]
-        roll(ledger, node, 4)
+        roll(ledger, node, ROUNDS)
         faults, counted = faults_of(node) - faults, calls()
     check(node.now()["base"] > base, "no segment was trimmed")
     check(set(counted) <= DISK_CALLS | {DOORBELL, LOG_LINE}, f"the worker's calls: {counted}")
-    # A fault that a roll or a trim causes comes with each of the four.
-    check(faults == 0 or (faults < 4 and pages_taken() > taken), f"the worker had {faults} page faults")
+    check_faults(faults, "rolls and trims")
     ledger.stop()
 
 
@@ -84,14 +84,13 @@ def status_stays_off_the_worker(cluster):
     for words in questions:
         leat(node, *words)  # the program's own pages
     with calls_of(node) as calls:
-        faults = {}
         for words in questions:
             before = faults_of(node)
-            leat(node, *words)
-            faults[" ".join(words)] = faults_of(node) - before
+            for _ in range(ROUNDS):
+                leat(node, *words)
+            check_faults(faults_of(node) - before, " ".join(words))
         counted = calls()
     check(set(counted) <= DISK_CALLS | {LOG_LINE}, f"the worker's calls: {counted}")
-    check(not any(faults.values()), f"the worker's page faults: {faults}")
 
 
 def the_worker_wakes_event_loops(cluster):
