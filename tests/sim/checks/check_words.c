@@ -234,14 +234,20 @@ static void healed_look(unsigned node, const struct replica *before, const struc
     const struct leat_core *core = &log->core;
     if (before->log != log)
         return;
-    if ((before->damaged || before->uncertain) && !core->damaged && !core->uncertain &&
-        core->counters.damage_accepted == 0 && core->durable_pos < owed[node][log->id].durable)
+    bool is_healed = (before->damaged || before->uncertain) && !core->damaged && !core->uncertain;
+    if (is_healed && core->counters.damage_accepted == 0 &&
+        core->durable_pos < owed[node][log->id].durable)
         world_fail(
             "V6",
             "node %u is not damaged in log %u any more and has it durably to %lu, below %lu, "
             "which it had",
             node + 1, log->id, (unsigned long)core->durable_pos,
             (unsigned long)owed[node][log->id].durable);
+    /* The rest of what it had acknowledged was not committed, and no leader counts it now (R8).
+     * If the other replicas commit those frames later, this one does not owe them (ADR 0065). */
+    struct replica *replica = &check_replicas[node][log->id];
+    if (is_healed && replica->said_durable_pos > core->durable_pos)
+        replica->said_durable_pos = core->durable_pos;
     if (before->amnesiac && !core->amnesiac && core->counters.won_by_amnesiacs == 0 &&
         core->counters.amnesia_accepted == 0 && core->memory_pos < owed[node][log->id].replicated)
         world_fail("W5",
