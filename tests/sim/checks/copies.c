@@ -20,6 +20,7 @@ static struct copies {
     uint64_t cut_epoch, cut_pos;
     uint64_t newest_at; /* of the record that `installed` is from */
     bool installed;
+    uint64_t corrupt_pos; /* the first corrupt block that the last start found in a tail */
 } all[SIM_HOSTS_MAX][LEDGER_LOGS_MAX];
 
 void copies_begin(void)
@@ -123,12 +124,43 @@ void copies_recorded(unsigned node, struct sim_inode *journal, uint64_t end)
     }
 }
 
+static bool block_was_corrupted(const struct leat_storage *storage, const struct log *log,
+                                uint64_t position)
+{
+    char path[LEAT_PATH_BYTES];
+    const struct leat_log_shape shape = leat_peek_log(log).shape;
+    uint64_t base_pos = leat_segment_base(&shape, position);
+    uint64_t number = (position - base_pos) / SIM_PAGE_BYTES;
+    leat_peek_segment_path(storage, log, base_pos, path);
+    const struct sim_inode *segment = path_find(path);
+    return segment && number < segment->page_count && segment->pages[number].was_corrupted;
+}
+
+/* Recovery overlays the tails from `placed_pos` on. UINT64_MAX: no block there is corrupt. */
+static uint64_t first_corrupt_block(const struct copies *copies, const struct leat_storage *storage,
+                                    const struct log *log, uint64_t placed_pos)
+{
+    uint64_t first = UINT64_MAX;
+    for (uint32_t i = copies->first; i < copies->count; i++) {
+        const struct tail *tail = &copies->tails[i];
+        for (uint64_t at = max_u64(block_of(tail->begin), placed_pos);
+             at < min_u64(tail->end, first); at += SIM_PAGE_BYTES) {
+            if (block_was_corrupted(storage, log, at))
+                first = at;
+        }
+    }
+    return first;
+}
+
 void copies_found(unsigned node, const struct leat_storage *storage, const struct log *log)
 {
     uint32_t count = leat_peek_entries(storage, log, NULL, 0);
-    if (!ledger_follows(leat_peek_log(log).log_id) || count == 0)
+    if (!ledger_follows(leat_peek_log(log).log_id))
         return;
     struct copies *copies = &all[node][leat_peek_log(log).log_id];
+    copies->corrupt_pos = UINT64_MAX;
+    if (count == 0)
+        return;
     struct leat_peek_entry *found = sim_new(count * sizeof(*found));
     leat_peek_entries(storage, log, found, count);
     copies->first = copies->count = 0;
@@ -136,6 +168,7 @@ void copies_found(unsigned node, const struct leat_storage *storage, const struc
     copies->installed = false;
     while (count-- > 0)
         entry_complete(copies, found[count].entry, found[count].record_at, found[count].offset);
+    copies->corrupt_pos = first_corrupt_block(copies, storage, log, found[0].entry->placed_pos);
     __real_free(found);
 }
 
@@ -169,6 +202,15 @@ static uint64_t acknowledged(unsigned node, const struct log *log)
 {
     return min_u64(check_replicas[node][leat_peek_log(log).log_id].durable_pos,
                    leat_peek_log(log).durable_pos);
+}
+
+/* V1's exception: a start restores a corrupt block from the journal, and writes on from there. */
+static bool repairs_corruption(unsigned node, const struct leat_storage *storage,
+                               const struct leat_peek_request *request)
+{
+    const struct copies *copies = &all[node][leat_peek_log(request->placed).log_id];
+    return !leat_peek(storage).serving && cluster.nodes[node].host.hurt &&
+           request->begin_pos >= copies->corrupt_pos;
 }
 
 static void place_look(unsigned node, const struct log *log, uint64_t begin, uint64_t end)
@@ -247,7 +289,8 @@ void copies_look(unsigned node, const struct leat_storage *storage, uint64_t tag
         /* A start completes a torn block, whose whole sectors are all that is left of a rotten
          * record: the disk took the other copy (docs/internals/recovery.md). */
         bool salvages = !peek.serving && cluster.nodes[node].host.hurt && peek.gap_sequence != 0;
-        if (ledger_follows(leat_peek_log(request.placed).log_id) && !salvages)
+        if (ledger_follows(leat_peek_log(request.placed).log_id) && !salvages &&
+            !repairs_corruption(node, storage, &request))
             place_look(node, request.placed, request.begin_pos, request.end_pos);
     }
     for (uint32_t i = 0; i < peek.log_count && request.record_end_at > draw_journal_bytes(); i++) {

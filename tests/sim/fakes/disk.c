@@ -214,6 +214,8 @@ static void write_elsewhere(struct sim_host *host, const void *bytes, uint32_t l
     fault_counts.misdirect++;
     world_trace("a write of node %u lands in a wrong place", host->number + 1);
     inode_write_through(inode, bytes, length, offset);
+    for (uint64_t at = offset; at < offset + length; at += SIM_PAGE_BYTES)
+        inode->pages[at / SIM_PAGE_BYTES].was_corrupted = true;
 }
 
 /* One block of it stays what it was, where a frame that fills it takes another one's place: both

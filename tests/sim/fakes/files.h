@@ -21,7 +21,8 @@ struct sim_page {
     uint8_t *now;    /* NULL: zeros */
     uint8_t *medium; /* dirty: what a power cut may bring back; NULL: zeros */
     bool dirty;
-    bool forsaken; /* a flush of it failed; until it is written again */
+    bool forsaken;      /* a flush of it failed; until it is written again */
+    bool was_corrupted; /* by a changed bit or a misdirected write, at any time */
 };
 
 struct sim_entry {

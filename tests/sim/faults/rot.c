@@ -21,6 +21,7 @@ bool rot_at(struct sim_inode *file, uint64_t offset)
         return false;
     file->pages[number].now[offset % SIM_PAGE_BYTES] ^=
         (uint8_t)(1u << world_draw(STREAM_FAULTS, 8));
+    file->pages[number].was_corrupted = true;
     return true;
 }
 
