@@ -4,6 +4,7 @@
  * durable. Copies are what completed journal records have of a log, and its blocks in place. So a
  * block is written in place only while complete records hold all that is acknowledged of it, and a
  * record is written over only when newer ones or the segments hold what it had.
+ * A start that repairs a corrupt record or block is exempt (docs/internals/recovery.md).
  */
 #ifndef LEAT_SIM_COPIES_H
 #define LEAT_SIM_COPIES_H
