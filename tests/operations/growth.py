@@ -18,10 +18,17 @@ def slope(values):
     return statistics.median((b - a) / (j - i) for (i, a), (j, b) in itertools.combinations(enumerate(values), 2))
 
 
+def lowest_decile(values):
+    return sorted(values)[len(values) // 10]
+
+
 def rises_steadily(middle, last):
-    """It rises within both thirds and between them. A step does only one or two of these."""
+    """It rises within both thirds and between them. A step does only one or two of these.
+
+    A leak also raises the lowest values, whereas a count that follows the load comes back to them."""
     both = middle + last
-    least = min(slope(middle), slope(last), 2 * (statistics.median(last) - statistics.median(middle)) / len(both))
+    between = min(level(last) - level(middle) for level in (statistics.median, lowest_decile))
+    least = min(slope(middle), slope(last), 2 * between / len(both))
     noise = statistics.median(abs(b - a - least) for a, b in zip(both, both[1:]))
     return least * len(both) > max(STEADY_RISE_MAX * statistics.median(both), NOISE_FACTOR * noise)
 
@@ -64,12 +71,14 @@ def check_judge():
     leaks = {"a steady leak": lambda at: 1000 + 3 * at,
              "a leak under noise": lambda at: 1000 + 10 * at + rng.randint(-30, 30),
              "a leak with one spike": lambda at: 5000 if at == 30 else 1000 + 10 * at,
+             "a leak under a count that comes back": lambda at: 250 + at + (0 if at % 5 == 0 else at // 2),
              "a descriptor in every fourth round": lambda at: 40 + at // 4,
              "a late step after an early spike": lambda at: 5000 if at == 3 else 1000 if at < 45 else 1200}
     bounded = {"noise": lambda at: 1000 + rng.randint(-100, 100),
                "a bounded cache": lambda at: rng.randint(23, 48),
                "a cache that fills and is emptied": lambda at: 23 + at % 26,
                "a count that returns to its usual value": lambda at: 8 if 15 <= at < 45 else 9,
+               "a count that keeps coming back": lambda at: 250 if at % 5 == 0 else 250 + at // 2,
                "a slope that levels off": lambda at: 100 + 5 * min(at, 35),
                "a step that levels off": lambda at: (1000 if at < 35 else 1500) + rng.randint(-5, 5)}
     for _ in range(20):
