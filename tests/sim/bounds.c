@@ -30,6 +30,7 @@ static const struct sim_bounds table[] = {
     {"sick_disk", 0, 2, SIM_ANY},
     {"sick_end", 0, 7, SIM_ANY},
     {"sick_return_mbit", 0, 1000, SIM_ANY},
+    {"sick_mirror", 0, 1, SIM_ANY},
     {"cut_joins", 0, 3, SIM_ANY},
     {"racks", 0, 16, SIM_ANY},
     {"mirror_idle_ms", 1, 60 * MINUTE_MS, SIM_ANY},

@@ -179,6 +179,7 @@
     X(sick_disk, "at the end, a voter's disk is stuck (1) or full (2) for two arenas")             \
     X(sick_end, "then: 2 it is killed, 3 stopped; 4 new leader; 5 no majority; 6 trim; 7 healed")  \
     X(sick_return_mbit, "its port then receives so slowly that its host must not wait; not drawn") \
+    X(sick_mirror, "that disk is of a node without a replica of the log; not drawn")               \
     X(full_mirrors, "1: placement.mirrors is full")                                                \
     X(segment_cache_kib, "memory.segment_cache")                                                   \
     X(tier_ms, "a keeper is killed or paused, or the store is down; 0: no log is tiered")          \

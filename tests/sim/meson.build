@@ -160,6 +160,13 @@ foreach name, sets : {'a host goes on while its replica catches up': slow_return
   endforeach
   test('sim, ' + name, leat_sim, args: args, suite: ['sim', 'unsanitized'], timeout: 300)
 endforeach
+args = sim_args + ['--seed', '1', '--seeds', '3', '--profile', 'bare']
+foreach set : ['upgrade_ms=1', 'nodes=5', 'voters_least=3', 'full_mirrors=1', 'mirror_idle_ms=600', 'reshape_ms=50',
+    'sick_mirror=1', 'sick_disk=2', 'sick_end=5', 'safety_ms=1500', 'sickness=0']
+  args += ['--set', set]
+endforeach
+test('sim, a mirror on a full disk outlasts its tail cache', leat_sim, args: args, suite: ['sim', 'unsanitized'],
+  timeout: 300)
 # In about half of these seeds, a founder has no certificate.
 args = sim_args + ['--seed', '1', '--seeds', '6', '--profile', 'bare']
 foreach set : cut_joins + ['nodes=3', 'cut_joins=1', 'encrypt=2', 'epoch_bits=10', 'rekey_ms=1000', 'safety_ms=100', 'sickness=0']

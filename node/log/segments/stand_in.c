@@ -160,6 +160,10 @@ void stand_in_end(struct node_log *cache)
     replica->stand_in.is_wanted = false;
     replica->stand_in.since_ns = 0;
     replica->group.leaves = false;
+    /* TC13: otherwise a mirror is deleted as unused before its clients have attached again. */
+    uint64_t unused_ns = atomic_load_explicit(&cache->group.unused_ns, memory_order_relaxed);
+    atomic_store_explicit(&replica->group.unused_ns,
+                          unused_ns != 0 ? unused_ns : replica->env->now_ns, memory_order_relaxed);
     logger_line(replica->env->out, LEAT_LOG_INFO, "log %u: this node's replica serves again",
                 replica->id);
 }

@@ -252,13 +252,25 @@ static void episode_recover(void)
     serve(1);
 }
 
+static bool choose_node(unsigned *ret_node)
+{
+    *ret_node = (unsigned)world_draw(STREAM_STAND_INS, cluster.count);
+    if (!draw.sick_mirror)
+        return is_voter(*ret_node) || (check_leader(WITNESS_LOG, ret_node) && is_voter(*ret_node));
+    for (*ret_node = 0; *ret_node < cluster.count; ++*ret_node) {
+        if (!cluster.nodes[*ret_node].removed &&
+            roster_name(WITNESS_LOG, *ret_node) == LEAT_NAME_MIRROR)
+            return true;
+    }
+    return false;
+}
+
 bool stand_ins_run(void)
 {
-    unsigned node = (unsigned)world_draw(STREAM_STAND_INS, cluster.count);
+    unsigned node;
     const struct ledger_log *log = &ledger.logs[WITNESS_LOG];
     if (draw.sick_disk == 0 || world.failed || !roster.is_on || log->fence_epoch != 0 ||
-        (!is_voter(node) && !check_leader(WITNESS_LOG, &node)) || !is_voter(node) ||
-        !check_may_be_stuck(node))
+        !choose_node(&node) || !check_may_be_stuck(node))
         return false;
     all.node = node;
     witness_begin(node);

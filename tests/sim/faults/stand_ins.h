@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * TC5 to TC12, PL7: one voter's disk is stuck or full for long, while a client on its host appends
+ * TC5 to TC13, PL7: one voter's disk is stuck or full for long, while a client on its host appends
  * more than two arenas, follows the log and asks for its end. The episode ends in one of several
  * ways.
  */
