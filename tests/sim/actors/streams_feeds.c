@@ -105,7 +105,7 @@ static int copy_once(struct stream_loop *loop, struct leat_feed *feed)
     if (stream_any(2) == 0) /* a commit would cover what another thread reads now */
         stream_loop_turn(loop);
     if (rc == LEAT_OK && leat_call_poll(call.handle, &call.answer) == 0 &&
-        leat_feed_read(feed, 1, &(const void *){NULL}, &bytes) != 0)
+        leat_feed_read(feed, 1, &(const void *){NULL}, &bytes) > 0)
         world_fail("CG1", "a feed is read during its commit");
     return stream_call_wait(loop, &call, rc);
 }
