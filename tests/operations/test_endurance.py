@@ -18,7 +18,7 @@ from pathlib import Path
 
 from mixed_rack import NODES, MixedRack  # it sets the import path
 import subjects
-from cluster import BUILD, check, run_tests
+from cluster import BUILD, Failure, check, run_tests
 from growth import ROUNDS_TO_JUDGE, check_judge, judge, print_medians
 from links import enter_namespace
 from mixed_actions import ACTIONS, recover
@@ -50,21 +50,63 @@ def play_round(rack, rng, title, action, sickness=None):
         print(f" ({time.monotonic() - began:.1f} s)", flush=True)
 
 
-def sample_rounds(rack, rng, names, minutes):
-    """Returns the usage after each round."""
+def only(names, samples):
+    return [{name: each[name] for name in names} for each in samples]
+
+
+def grows(name, samples):
+    try:
+        judge(only([name], samples))
+    except Failure:
+        return True
+    return False
+
+
+def judge_until_level(samples, add_sample):
+    """A series that still grows gets half as many rounds again. A buffer fills up in that time, but a leak goes on."""
+    if len(samples) < ROUNDS_TO_JUDGE:
+        judge(samples)
+    elif growing := [name for name in samples[0] if grows(name, samples)]:
+        print(f"# the test goes on, because these have not levelled off: {growing}", flush=True)
+        for _ in range(len(samples) // 2):
+            add_sample()
+        judge(only(growing, samples))
+
+
+def check_judge_until_level():
+    def passes(value_in):
+        samples = [{"made up": value_in(at)} for at in range(ROUNDS_TO_JUDGE)]
+        check(grows("made up", samples), "the made-up series does not grow")
+        with contextlib.suppress(Failure), contextlib.redirect_stdout(None):
+            judge_until_level(samples, lambda: samples.append({"made up": value_in(len(samples))}))
+            return True
+        return False
+
+    check(passes(lambda at: 1000 + 100 * max(0, min(at, 55) // 5 - 7)), "buffers that fill late count as a leak")
+    check(not passes(lambda at: 1000 + 3 * at), "a steady leak passes")
+    check(not passes(lambda at: 1000 + 10 * max(0, at - 30)), "a leak that begins late passes")
+    check(not passes(lambda at: 40 + at // 4), "a descriptor in every fourth round passes")
+
+
+def judge_rounds(rack, rng, names, minutes):
+    """Samples the usage after each round."""
     samples, end = [], time.monotonic() + 60 * minutes
     least = ROUNDS_TO_JUDGE if minutes >= MINUTES_TO_JUDGE else len(names)
     order, sicknesses = shuffled_forever(rng, names), shuffled_forever(rng, SICKNESSES)
+
+    def add_sample():
+        name, sickness = next(order), next(sicknesses) if len(samples) % 2 else None
+        play_round(rack, rng, f"round {len(samples) + 1}: {name}", ACTIONS[name], sickness)
+        samples.append(usage(rack))
+        SAMPLES.write_text("".join(f"{json.dumps(each)}\n" for each in samples), encoding="utf-8")
+
     print(f"# the samples are in {SAMPLES}", flush=True)
     try:
         while len(samples) < least or time.monotonic() < end:
-            name, sickness = next(order), next(sicknesses) if len(samples) % 2 else None
-            play_round(rack, rng, f"round {len(samples) + 1}: {name}", ACTIONS[name], sickness)
-            samples.append(usage(rack))
-            SAMPLES.write_text("".join(f"{json.dumps(each)}\n" for each in samples), encoding="utf-8")
+            add_sample()
+        judge_until_level(samples, add_sample)
     finally:
         print_medians(samples)
-    return samples
 
 
 def print_last_lines(rack):
@@ -86,9 +128,8 @@ def endure(cluster, given):
         if given.minutes:
             for service in rack.services:
                 service.fill()
-        samples = sample_rounds(rack, rng, given.only, given.minutes)
+        judge_rounds(rack, rng, given.only, given.minutes)
         check(subjects.base_of(rack.home, "table.0") > 0 and rack.store.objects, "nothing was compacted, or tiered")
-        judge(samples)
         if given.minutes:
             play_round(rack, rng, "forced recovery", recover)
         print(f"# the readers with bookmarks: {dict(rack.readers.counts)}")
@@ -108,6 +149,7 @@ def main():
                         help="choose among these actions")
     given = parser.parse_args()
     check_judge()
+    check_judge_until_level()
     enter_namespace()
     del sys.argv[1:]  # run_tests would choose tests by these words
     return run_tests([(f"mixed load of seed {given.seed}", lambda cluster: endure(cluster, given),
