@@ -50,13 +50,26 @@ def print_medians(samples):
         print(f"# {name}, the median of each third:", *map(statistics.median_low, parts))
 
 
-def judge(samples):
+def growing_in(samples):
     if len(samples) < ROUNDS_TO_JUDGE:
         print(f"# growth is judged only from {ROUNDS_TO_JUDGE} rounds on")
-        return
-    growing = {name: first + middle + last for name, (first, middle, last) in thirds(samples).items()
-               if statistics.median(last) > GROWTH_MAX * earlier_level(first, middle) or rises_steadily(middle, last)}
+        return {}
+    return {name: first + middle + last for name, (first, middle, last) in thirds(samples).items()
+            if statistics.median(last) > GROWTH_MAX * earlier_level(first, middle) or rises_steadily(middle, last)}
+
+
+def judge(samples):
+    growing = growing_in(samples)
     check(not growing, f"these still grow: {growing}")
+
+
+def judge_until_level(samples, add_sample):
+    """A series that still grows gets half as many rounds again. A buffer fills up in that time, but a leak goes on."""
+    if growing := list(growing_in(samples)):
+        print(f"# the test goes on, because these have not levelled off: {growing}", flush=True)
+        for _ in range(len(samples) // 2):
+            add_sample()
+        judge([{name: each[name] for name in growing} for each in samples])
 
 
 def check_judge():
@@ -84,3 +97,18 @@ def check_judge():
     for _ in range(20):
         passed = [name for name, value_in in (leaks | bounded).items() if passes(value_in)]
         check(passed == list(bounded), f"the judge passes {passed}")
+
+
+def check_judge_until_level():
+    def passes(value_in):
+        samples = [{"made up": value_in(at)} for at in range(ROUNDS_TO_JUDGE)]
+        check(growing_in(samples), "the made-up series does not grow")
+        with contextlib.suppress(Failure), contextlib.redirect_stdout(None):
+            judge_until_level(samples, lambda: samples.append({"made up": value_in(len(samples))}))
+            return True
+        return False
+
+    check(passes(lambda at: 1000 + 100 * max(0, min(at, 55) // 5 - 7)), "buffers that fill late count as a leak")
+    check(not passes(lambda at: 1000 + 3 * at), "a steady leak passes")
+    check(not passes(lambda at: 1000 + 10 * max(0, at - 30)), "a leak that begins late passes")
+    check(not passes(lambda at: 40 + at // 4), "a descriptor in every fourth round passes")

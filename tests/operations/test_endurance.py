@@ -18,8 +18,8 @@ from pathlib import Path
 
 from mixed_rack import NODES, MixedRack  # it sets the import path
 import subjects
-from cluster import BUILD, Failure, check, run_tests
-from growth import ROUNDS_TO_JUDGE, check_judge, judge, print_medians
+from cluster import BUILD, check, run_tests
+from growth import ROUNDS_TO_JUDGE, check_judge, check_judge_until_level, judge_until_level, print_medians
 from links import enter_namespace
 from mixed_actions import ACTIONS, recover
 from rack import cluster_settings
@@ -48,44 +48,6 @@ def play_round(rack, rng, title, action, sickness=None):
         rack.audit()
     finally:
         print(f" ({time.monotonic() - began:.1f} s)", flush=True)
-
-
-def only(names, samples):
-    return [{name: each[name] for name in names} for each in samples]
-
-
-def grows(name, samples):
-    try:
-        judge(only([name], samples))
-    except Failure:
-        return True
-    return False
-
-
-def judge_until_level(samples, add_sample):
-    """A series that still grows gets half as many rounds again. A buffer fills up in that time, but a leak goes on."""
-    if len(samples) < ROUNDS_TO_JUDGE:
-        judge(samples)
-    elif growing := [name for name in samples[0] if grows(name, samples)]:
-        print(f"# the test goes on, because these have not levelled off: {growing}", flush=True)
-        for _ in range(len(samples) // 2):
-            add_sample()
-        judge(only(growing, samples))
-
-
-def check_judge_until_level():
-    def passes(value_in):
-        samples = [{"made up": value_in(at)} for at in range(ROUNDS_TO_JUDGE)]
-        check(grows("made up", samples), "the made-up series does not grow")
-        with contextlib.suppress(Failure), contextlib.redirect_stdout(None):
-            judge_until_level(samples, lambda: samples.append({"made up": value_in(len(samples))}))
-            return True
-        return False
-
-    check(passes(lambda at: 1000 + 100 * max(0, min(at, 55) // 5 - 7)), "buffers that fill late count as a leak")
-    check(not passes(lambda at: 1000 + 3 * at), "a steady leak passes")
-    check(not passes(lambda at: 1000 + 10 * max(0, at - 30)), "a leak that begins late passes")
-    check(not passes(lambda at: 40 + at // 4), "a descriptor in every fourth round passes")
 
 
 def judge_rounds(rack, rng, names, minutes):
