@@ -42,7 +42,8 @@ static const struct {
     [LINK_NO_LEADER] = {LEAT_ENOLEADER, "the service's process on this node reaches no majority"},
     [LINK_EXPIRED] = {LEAT_ENOPROCESS, "the service's process has closed an old connection"},
     [LINK_BROKEN] = {LEAT_EPROTO, "the shared memory for queries is damaged"},
-    [LINK_BUSY] = {LEAT_ENOPROCESS, "the service's process on this node is busy with a snapshot"},
+    [LINK_BUSY] = {LEAT_ENOPROCESS, "the service's process on this node is busy with a snapshot, "
+                                    "or the node is catching up"},
 };
 
 static void asker_fail(struct asker *asker, int error, const char *why)

@@ -171,7 +171,7 @@ void queries_step(struct live *live);
 bool queries_want_tail(struct live *live);
 void queries_tail_began(struct live *live);
 void queries_tail_ended(struct live *live, uint64_t offset);
-void queries_tail_failed(struct live *live);
+void queries_tail_failed(struct live *live, int error);
 /* Both return 1 with a slice of queries, or 0. The second follows each slice. */
 int queries_begin_turn(struct live *live, struct leat_input *input);
 int queries_continue_turn(struct live *live, struct leat_input *input);

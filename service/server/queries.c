@@ -255,7 +255,7 @@ void queries_tail_ended(struct live *live, uint64_t offset)
     reach_tail(live);
 }
 
-void queries_tail_failed(struct live *live)
+void queries_tail_failed(struct live *live, int error)
 {
     struct queries *queries = &live->queries;
     if (queries->tail == TAIL_ASKING)
@@ -263,6 +263,10 @@ void queries_tail_failed(struct live *live)
     if (queries->wanted_ns == 0 || live->now_ns - queries->wanted_ns < NO_LEADER_NS)
         return;
     queries->wanted_ns = 0;
+    if (error == LEAT_EDEADLINE) { /* SQ5: the node reaches the leader, and is catching up */
+        queries_send_away(live);
+        return;
+    }
     for (uint32_t i = queries->count; i-- > 0;) {
         if (asker_needs_tail(queries->items[i]))
             asker_remove(queries, i, LINK_NO_LEADER);

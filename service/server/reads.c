@@ -50,7 +50,7 @@ void reads_query(struct live *live)
             queries_tail_began(live);
     }
     if (rc < 0) {
-        queries_tail_failed(live);
+        queries_tail_failed(live, rc);
         live_wake_at(live, live->now_ns + QUERY_RETRY_NS);
     }
 }

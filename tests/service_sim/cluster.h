@@ -37,6 +37,7 @@ struct log {
 struct node {
     uint64_t cut_until_ns, down_until_ns;
     ends_by_level seen[STORE_LOGS];
+    int tail_error; /* with which it ends every tail query; 0: none */
 };
 
 struct append {

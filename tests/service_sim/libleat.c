@@ -407,6 +407,8 @@ int leat_tail_poll(struct leat_client *client, uint32_t log, uint64_t *ret_posit
     leat_tail_cancel(client, log);
     if (answer == TAIL_ASKED)
         return LEAT_ECLOSED;
+    if (client->node->tail_error != LEAT_OK)
+        return client->node->tail_error;
     *ret_offset = answer;
     return 1;
 }

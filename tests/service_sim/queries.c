@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Callers that query, and the scene for SQ1, SQ2 and SQ4. The total only grows. So the queries
- * are linearizable if none sees less than a reply or an answer that had ended before it began.
+ * Callers that query, and the scene for SQ1, SQ2, SQ4 and SQ5. The total only grows. So the
+ * queries are linearizable if none sees less than a reply or an answer that had ended before it
+ * began.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -278,6 +279,30 @@ static void play_fatal_query(bool dies)
     AWAIT(process->program.is_dead, 10, "liveness", "a process does not stop");
 }
 
+/* SQ5: for six seconds, the first node ends every tail query with `tail_error`. */
+static void play_failing_tails(int tail_error, bool is_impatient)
+{
+    const struct question question = question_new(ASK_TOTAL, 0);
+    const int error_if_behind = is_impatient ? LEAT_ENOPROCESS : LEAT_OK;
+    struct asker *asker;
+    struct asker_answer answer;
+    const char *why;
+    cluster.nodes[0].tail_error = tail_error;
+    int rc = (is_impatient ? asker_open_impatient : asker_open)("0", operator_store.logs[STORE_IN],
+                                                                SECOND, &asker, &why);
+    REQUIRE(rc == LEAT_OK &&
+                asker_send(asker, 1, 0, (struct span){&question, sizeof(question)}) == LEAT_OK,
+            "liveness", "an asker fails: %s", why);
+    asker_flush(asker);
+    world_sleep(6 * SECOND);
+    cluster.nodes[0].tail_error = LEAT_OK;
+    AWAIT((asker_step(asker, true), asker_take(asker, &answer)), 2, "liveness", "no answer comes");
+    REQUIRE(answer.error == (tail_error == LEAT_EDEADLINE ? error_if_behind : tail_error), "SQ5",
+            "a query ends with %s after tail queries that gave %s", leat_error_name(answer.error),
+            leat_error_name(tail_error));
+    asker_close(asker);
+}
+
 /* The only process gets slow queries without a pause. */
 static void play_flood(struct leat_caller *reader)
 {
@@ -350,6 +375,7 @@ void scene_queries(void)
                 reply.error == LEAT_ENOPROCESS,
             "liveness", "a query does not end with its process");
     play_fatal_query(one_in(2));
+    play_failing_tails(one_in(3) ? LEAT_ENOLEADER : LEAT_EDEADLINE, one_in(2));
     require_query(first, ASK_TOTAL, LEAT_OK, "liveness");
     play_flood(first);
     require_reference_output();
