@@ -37,9 +37,10 @@ const struct leat_bookmark *bookmarks_choose(uint32_t log)
     return bookmark->offset > 0 ? bookmark : NULL;
 }
 
+/* The arena of a node that is down still serves readers, but its first offset is not known here. */
 void bookmarks_went_back(unsigned node, uint32_t log, const struct leat_bookmark *bookmark)
 {
-    if (bookmark->witness_end > check_first_offset(node, log))
+    if (check_has_copy(node, log) && bookmark->witness_end > check_first_offset(node, log))
         world_fail("HI2",
                    "a reader of log %u goes back from offset %lu, and node %u has its witness", log,
                    (unsigned long)bookmark->offset, node + 1);

@@ -134,6 +134,11 @@ bool check_has_committed(unsigned node, uint32_t log, uint64_t position)
            replica->durable_pos >= position;
 }
 
+bool check_has_copy(unsigned node, uint32_t log)
+{
+    return check_replicas[node][log].log != NULL;
+}
+
 bool check_has_full_copy(unsigned node, uint32_t log)
 {
     return check_replicas[node][log].log && !check_replicas[node][log].is_cache;

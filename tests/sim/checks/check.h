@@ -195,6 +195,7 @@ bool check_has_committed(unsigned node, uint32_t log, uint64_t position);
 bool check_has_full_copy(unsigned node, uint32_t log);
 /* The offset of the first record that a running node has of it. */
 uint64_t check_first_offset(unsigned node, uint32_t log);
+bool check_has_copy(unsigned node, uint32_t log); /* of any kind, on a node that runs */
 /* All replicas of all logs have the same, durable, committed; false: not yet, *ret_why says what is
  * missed. */
 /* From now on there are no faults: a log that has no leader for long is an operator's. */
