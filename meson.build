@@ -6,7 +6,7 @@ project('leat', 'c',
   version: '0.6.0',
   license: 'Apache-2.0',
   meson_version: '>=1.0.0',
-  default_options: ['c_std=c11', 'warning_level=2', 'buildtype=debugoptimized', 'b_ndebug=false'])
+  default_options: ['c_std=c2x', 'warning_level=2', 'buildtype=debugoptimized', 'b_ndebug=false'])
 
 if host_machine.system() != 'linux' or host_machine.cpu_family() != 'x86_64'
   error('Leat builds only for Linux on x86-64, not for @0@ on @1@'.format(host_machine.system(), host_machine.cpu_family()))

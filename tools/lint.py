@@ -128,10 +128,10 @@ def clang_tidy_commands(files: list[Path], build: Path, unanalyzed: set[Path]) -
                                  if word.startswith("-I")))
     commands = []
     for file in files:
-        neighbour = next((flags[path] for path in flags if path.parent == file.parent), ["-std=c11", "-D_GNU_SOURCE"])
+        neighbour = next((flags[path] for path in flags if path.parent == file.parent), ["-std=c2x", "-D_GNU_SOURCE"])
         if file.is_relative_to("bindings/python"):
             neighbour = [f"-isystem{sysconfig.get_path('include')}"]
-        language = ["-xc++", "-std=c++17"] if file.suffix in (".cpp", ".hpp") else ["-xc"]
+        language = ["-xc++", "-std=c++2b"] if file.suffix in (".cpp", ".hpp") else ["-xc"]
         if len(language) > 1:
             neighbour = []
         checks = [WITHOUT_ANALYZER] if file in unanalyzed else []

@@ -148,9 +148,9 @@ build_all() {
 if [ "${stages[*]}" = first ]; then
   packages=--first-tests toolchains=()
 elif $is_short; then
-  packages=--tests toolchains=(go java java17 rust mysql)
+  packages=--tests toolchains=(go java java17 python rust mysql)
 else
-  packages=--all-tests toolchains=(go java java17 rust mysql java21 java25 go1.23 go1.26 rust1.85 rust1.95)
+  packages=--all-tests toolchains=(go java java17 python rust mysql java21 java25 go1.23 rust1.85)
 fi
 tools/deps.sh $packages
 [ "$mode" != --build ] || toolchains=()

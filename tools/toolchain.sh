@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Usage: tools/toolchain.sh go|go1.N|java|java17|java21|java25|python3.N|rust|rust1.N|s3|mysql
+# Usage: tools/toolchain.sh go|go1.N|java|java17|java21|java25|python|python3.N|rust|rust1.N|s3|mysql
 #
-# Prints the prefix of a toolchain that is new enough for that language's binding. If there is none, it installs
+# Prints the prefix of a toolchain with the version that Leat targets, or a later one. If there is none, it installs
 # Debian's, or else conda-forge's in ~/.cache/leat. Exit status 77: Debian has none, and there is no conda client.
 # java17, python3.14 and the like are exactly that version.
 # s3 is SeaweedFS, the object store that the tests of tiered storage start.
@@ -14,15 +14,16 @@ own=${XDG_CACHE_HOME:-$HOME/.cache}/leat/toolchain-$language
 
 # Each element of `debian` is a set of packages, for one release of Debian.
 case $language in
-  go) program=go least=1.23 debian=(golang-1.24-go) conda=(go-nocgo=1.26) ;;
+  go) program=go least=1.27 debian=(golang-1.27-go) conda=(go-nocgo=1.27) ;;
   go1.*) program=go least=${language#go} most=$least.999 debian=("golang-$least-go") conda=("go-nocgo=$least") ;;
-  java) program=javac least=22 debian=(openjdk-25-jdk-headless) conda=(openjdk=25) ;;
+  java) program=javac least=25 debian=(openjdk-25-jdk-headless) conda=(openjdk=25) ;;
   java17 | java21 | java25)
     program=javac least=${language#java}
     most=$least.999 debian=("openjdk-$least-jdk-headless") conda=("openjdk=$least")
     ;;
+  python) program=python3.15 least=3.15 debian=() conda=(python=3.15) ;;
   python3.*) program=$language least=${language#python} most=$least.999 debian=() conda=("python=$least") ;;
-  rust) program=cargo least=1.85 debian=('cargo-web rust-web-clippy rustfmt-web' 'cargo rust-clippy rustfmt') conda=(rust) ;;
+  rust) program=cargo least=1.100 debian=() conda=(rust=1.100) ;;
   rust1.*) program=cargo least=${language#rust} most=$least.999 debian=() conda=("rust=$least") ;;
   s3) program=weed least=3.97 debian=(seaweedfs) conda=(seaweedfs) ;;
   mysql) program=mysqld least=8.4 most=8.4.999 debian=() conda=(mysql-server=8.4 mysql-client=8.4) ;;
@@ -43,7 +44,7 @@ version_at() {
 exit_if_found() {
   local prefix on_path
   on_path=$(command -v "$program" || true)
-  for prefix in "${JAVA_HOME:-}" "${on_path%/bin/*}" /usr /usr/lib/jvm/* /usr/lib/go-* "$own" "$own/lib/jvm" \
+  for prefix in "${JAVA_HOME:-}" "${on_path%/bin/*}" /usr/local /usr /usr/lib/jvm/* /usr/lib/go-* "$own" "$own/lib/jvm" \
     "${own%[0-9][0-9]}/lib/jvm"; do
     if [[ -n $prefix && -x $prefix/bin/$program ]] &&
       printf '%s\n' "$least" "$(version_at "$prefix")" "${most:-999}" | sort -CV; then

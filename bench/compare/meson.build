@@ -16,5 +16,5 @@ foreach name : ['etcd', 'etcd_lock']
       '--plugin=protoc-gen-grpc=' + find_program('grpc_cpp_plugin').full_path(), '@INPUT@'])
   executable('compare_' + name, name + '.cc', proto, link_with: load_lib,
     dependencies: [base_dep, dependency('grpc++'), dependency('protobuf')],
-    override_options: ['cpp_std=c++17', 'warning_level=1', 'werror=false'])
+    cpp_args: '-std=c++23', override_options: ['warning_level=1', 'werror=false'])
 endforeach

@@ -52,7 +52,7 @@
         <dependency>
           <groupId>com.puppycrawl.tools</groupId>
           <artifactId>checkstyle</artifactId>
-          <version>10.26.1</version>
+          <version>14.6.0</version>
           <scope>test</scope>
         </dependency>
       </dependencies>
@@ -63,7 +63,7 @@
     <plugins>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.14.1</version>
+        <version>3.16.0</version>
         <configuration>
           <!-- The compiler only reads the declaration of MemorySegment. -->
           <excludes><exclude>java/**</exclude></excludes>
@@ -72,14 +72,14 @@
       </plugin>
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>
-        <version>3.4.2</version>
+        <version>3.5.1</version>
         <configuration>
           <archive><manifestEntries><Multi-Release>true</Multi-Release></manifestEntries></archive>
         </configuration>
       </plugin>
       <plugin>
         <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.8.1</version>
+        <version>3.11.0</version>
       </plugin>
     </plugins>
   </build>

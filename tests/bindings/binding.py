@@ -19,14 +19,14 @@ from cluster import BUILD, CALM, PATIENCE, check, library, wait_for, watched  # 
 SOURCE = Path(os.environ.get("LEAT_SOURCE", ROOT))  # the checkout of that build
 LANGUAGES = sorted(path.parent.name for path in ROOT.glob("bindings/*/dev.sh"))
 RUNTIMES = ("java17", "java21", "java25")  # like languages, whose programs use one packaged jar
-# Also like languages: the oldest and the newest compiler of a binding.
-COMPILERS = {"go1.23": "go", "go1.26": "go", "rust1.85": "rust", "rust1.95": "rust"}
+# Also like languages: the oldest version that a binding supports. python3 is Debian's, which runs the tests.
+COMPILERS = {"go1.23": "go", "python3": "python", "rust1.85": "rust"}
 # Most of a node's work for a short scenario is to clear the arenas, and to send heartbeats.
 SMALL = {"segment": "2MiB", "arena": "4MiB", "window": "1MiB", "scrub": 0, "election": "[1s, 2s], heartbeat: 200ms"}
 # The JVM's optimising compiler costs more than it saves, and its scratch memory would look like a leak.
 # So would the free memory that malloc keeps for each of Go's threads.
 BRIEF = {"JDK_JAVA_OPTIONS": "-XX:TieredStopAtLevel=1", "MALLOC_ARENA_MAX": "1"}
-TOOLS = {"python": ("cc", "flake8", sys.executable), "go": ("gcc", "go"), "java": ("javac",), "rust": ("cc",)}
+TOOLS = {"python": ("cc", "flake8"), "go": ("gcc", "go"), "java": ("javac",), "rust": ("cc",)}
 
 
 def service_folder(root):
@@ -60,12 +60,14 @@ def run(*command, cwd=None, seconds=600, **variables):
 @functools.cache
 def toolchain(language):
     """The variables that select its compiler. It skips the test if none can be installed."""
-    if language == "python":
+    if language == "python3":
         return {"LEAT_PYTHON": sys.executable}
     found = subprocess.run([ROOT / "tools/toolchain.sh", language], capture_output=True, text=True, check=False)
     if found.returncode == 77:
         raise tap.Skip(found.stderr.splitlines()[-1])
     check(prefix := found.stdout.strip(), f"tools/toolchain.sh {language} failed: {found.stderr}")
+    if language.startswith("python"):
+        return {"LEAT_PYTHON": f"{prefix}/bin/{'python3.15' if language == 'python' else language}"}
     return {"PATH": f"{prefix}/bin:{os.environ['PATH']}", "LEAT_TOOLCHAIN": prefix}
 
 
@@ -90,6 +92,8 @@ def built(language):
               installed(*TOOLS[name], path=toolchain(language).get("PATH"))]
     inputs += [SOURCE / "client/libleat.map"] * (name != "java")
     inputs += [SOURCE / "include", service_folder(SOURCE) / "include"] * (name in ("go", "python"))
+    if name == "python":
+        inputs.append(installed(toolchain(language)["LEAT_PYTHON"]))
     if name == "rust":  # rustup replaces the compiler behind this program
         inputs.append(run("rustc", "--version", **toolchain(language)))
     return cached(f"binding-{language}", inputs, lambda out: dev(language, "build", out=out))

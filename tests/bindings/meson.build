@@ -27,7 +27,7 @@ foreach runtime : ['java17', 'java21', 'java25']
       depends: binding_depends, env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
   endforeach
 endforeach
-foreach compiler : ['go1.23', 'go1.26', 'rust1.85', 'rust1.95']
+foreach compiler : ['go1.23', 'python3', 'rust1.85']
   test('bindings ' + compiler, python, args: [files('test_binding.py'), compiler, 'short'], depends: binding_depends,
     env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
 endforeach

@@ -19,7 +19,7 @@ with leat.attach() as client:
 
 
 def passes(builder, runner, cluster):
-    builder, runner = (f"{toolchain('python' + name)['LEAT_TOOLCHAIN']}/bin/python{name}" for name in (builder, runner))
+    builder, runner = (toolchain(f"python{name}")["LEAT_PYTHON"] for name in (builder, runner))
     folder, out = SOURCE / "bindings/python", f"{cluster.dir}/out"
     os.mkdir(out)
     within = partial(run, cwd=folder, LEAT_OUT=out, LEAT_SCRATCH=cluster.dir, LEAT_SOCKET=cluster.nodes[0].socket)
@@ -30,5 +30,5 @@ def passes(builder, runner, cluster):
 
 if __name__ == "__main__":
     sys.exit(tap.run_tests([(f"built by {builder}, and run by {runner}", partial(passes, builder, runner))
-                            for builder, runner in (("3.12", "3.11"), ("3.11", "3.14"))],
+                            for builder, runner in (("3.12", "3.11"), ("3.15", "3.11"), ("3.11", "3.15"))],
                            lambda: running_cluster(**SMALL)))

@@ -190,7 +190,7 @@ pid_t node_start_busy(void)
     if (pid == 0) {
         prctl(PR_SET_PDEATHSIG, SIGKILL);
         pin();
-        for (volatile uint64_t i = 0;; i++)
+        for (;;)
             ;
     }
     return pid;

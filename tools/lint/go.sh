@@ -5,7 +5,7 @@
 # Runs gofmt and revive. Unlike `go vet`, they need not download and compile a program's libraries.
 set -euo pipefail
 here=$(dirname "$0")
-version=v1.11.0
+version=v1.18.0
 unset GOROOT
 PATH=$("$here/../toolchain.sh" go)/bin:$PATH
 export GOBIN=${XDG_CACHE_HOME:-$HOME/.cache}/leat/revive-$version
