@@ -29,11 +29,16 @@ __attribute__((target("sse4.2"))) static uint32_t crc_short(uint32_t crc, const 
                                                             size_t length_bytes)
 {
     uint64_t running = crc;
-    for (; length_bytes >= 32; length_bytes -= 32, at += 32) {
-        running = _mm_crc32_u64(running, crc_word(at));
-        running = _mm_crc32_u64(running, crc_word(at + 8));
-        running = _mm_crc32_u64(running, crc_word(at + 16));
-        running = _mm_crc32_u64(running, crc_word(at + 24));
+    if (length_bytes >= 32) {
+        /* With a counter instead of `end`, gcc computes `at` again behind the loop. */
+        const unsigned char *end = at + (length_bytes & ~(size_t)31);
+        do {
+            running = _mm_crc32_u64(running, crc_word(at));
+            running = _mm_crc32_u64(running, crc_word(at + 8));
+            running = _mm_crc32_u64(running, crc_word(at + 16));
+            running = _mm_crc32_u64(running, crc_word(at + 24));
+            at += 32;
+        } while (at != end);
     }
     if (length_bytes & 16) {
         running = _mm_crc32_u64(running, crc_word(at));

@@ -40,8 +40,8 @@ def report_of(folder: str, *words: str) -> Any:
 
 
 def hold_budgets(report: Any, *sections: str) -> None:
-    if not sys.argv[2].startswith("12."):
-        raise tap.Skip(f"needs Debian 12: the budgets count the instructions of gcc 12, not {sys.argv[2]}")
+    if not sys.argv[2].startswith("16."):
+        raise tap.Skip(f"needs a toolchain: the budgets count the instructions of gcc 16, not {sys.argv[2]}")
     for (section, row), budget in BUDGETS.items():
         if section in sections:
             count = report[section][row]

@@ -83,5 +83,5 @@ TESTS = [held, growth_is_told, a_gain_that_could_be_lost_again_is_told, an_opera
 if __name__ == "__main__":
     if sys.argv[2] == "one-core":
         sys.exit(tap.run_tests([one_core]))
-    lacking = f"needs Debian 12: the budget counts the instructions of gcc 12, not {sys.argv[2]}"
-    sys.exit(tap.run_tests(TESTS, lacking=not sys.argv[2].startswith("12.") and lacking))
+    lacking = f"needs a toolchain: the budget counts the instructions of gcc 16, not {sys.argv[2]}"
+    sys.exit(tap.run_tests(TESTS, lacking=not sys.argv[2].startswith("16.") and lacking))
