@@ -4,6 +4,7 @@
 The output of each job is in BUILDS/results/STAGE/."""
 import argparse
 import contextlib
+import ctypes
 import json
 import os
 import random
@@ -27,6 +28,7 @@ from test_summary import Sum, report
 
 ON_DISK = "deploy", "system storage, slow", "operations, every action"  # like the jobs that run alone
 END_SECONDS = 60  # for a job that was told to end, to undo what it began
+SYS_PIDFD_OPEN = 434
 
 
 def takes_seed_option(job: Job) -> bool:
@@ -40,6 +42,14 @@ def shrink_ramdisk() -> None:
     """The blocks of deleted files stay in memory until they are discarded, and a measurement needs that memory."""
     if folder := os.environ.get("LEAT_TEST_RAMDISK"):
         subprocess.run(["/sbin/fstrim", folder], check=False)
+
+
+def pidfd_open(pid: int) -> int:
+    """A Python that was built with old kernel headers, such as conda-forge's, lacks os.pidfd_open()."""
+    descriptor: int = ctypes.CDLL(None, use_errno=True).syscall(SYS_PIDFD_OPEN, pid, 0)
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return descriptor
 
 
 class Process:
@@ -68,7 +78,7 @@ class Process:
             self.child = subprocess.Popen(command, env=environment, cwd=job.folder or job.build,
                                           stdin=subprocess.DEVNULL, stdout=out, stderr=errors, process_group=0,
                                           preexec_fn=(lambda: hide(job.hidden, folder)) if job.hidden else None)
-        self.exited = os.pidfd_open(self.child.pid)
+        self.exited = pidfd_open(self.child.pid)
 
     def fileno(self) -> int:
         return self.exited
