@@ -6,9 +6,9 @@ export CARGO_TARGET_DIR=$LEAT_SCRATCH CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBU
 
 step_build() {
   cargo build --release --examples
-  cargo build --tests
   cp "$LEAT_SCRATCH"/release/examples/{bank,driver,tally} "$LEAT_OUT"
-  find "$LEAT_SCRATCH/debug/deps" -type f -executable -exec install -Dt "$LEAT_OUT/tests" {} +
+  cargo build --tests --message-format json-render-diagnostics |
+    sed -n 's/.*"executable":"\([^"]*\)".*/\1/p' | xargs -d '\n' install -Dt "$LEAT_OUT/tests"
 }
 
 step_lint() {

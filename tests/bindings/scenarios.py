@@ -12,8 +12,8 @@ from pathlib import Path
 
 import bookmarks
 import delivery
-from binding import (BRIEF, PATIENCE, ROOT, RUNTIMES, SAMPLES, SMALL, Driver, Record, built, cached, check, contents,
-                     dev, interface, library, library_environment, run, same, texts, wait_for)
+from binding import (BRIEF, BUILD, PATIENCE, ROOT, RUNTIMES, SAMPLES, SMALL, Driver, Record, built, cached, check,
+                     contents, dev, interface, library, library_environment, run, same, texts, wait_for)
 from crossings import CROSSINGS
 
 
@@ -444,6 +444,13 @@ def its_own_tests_have_no_data_race(stage):
     dev(stage.language, "race", LEAT_SOCKET=stage.cluster.nodes[0].socket)
 
 
+def it_links_a_build_that_is_not_installed(stage):
+    """With the variables of docs/start/install.md."""
+    out = Path(stage.cluster.dir)
+    dev(stage.language, "build", out=out, PKG_CONFIG_PATH=os.path.abspath(f"{BUILD}/meson-uninstalled"))
+    check("libleat.so.0 => /" in run("ldd", out / "bank"), "the example finds libleat")
+
+
 def a_build_without_libleat_says_how_to_install_it(stage):
     """Python and Java load it later, so their own tests check this."""
     said = dev(stage.language, "missing")
@@ -482,4 +489,4 @@ ONCE = [*OF_SOURCE, the_example_runs_from_a_git_url]
 OWN_SHORT = {"java": [buffers_allocate_nothing_on_java_17], **dict.fromkeys(RUNTIMES, [buffers_allocate_nothing])}
 # Slow scenarios of one language.
 OWN = {"go": [its_own_tests_have_no_data_race, a_build_without_libleat_says_how_to_install_it],
-       "rust": [a_build_without_libleat_says_how_to_install_it]}
+       "rust": [a_build_without_libleat_says_how_to_install_it, it_links_a_build_that_is_not_installed]}

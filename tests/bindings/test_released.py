@@ -39,6 +39,8 @@ def source_of(release, language, programs, is_upgraded):
             unpack(release, folder, *(f"bindings/{language}/{path}" for path in programs))
         else:
             unpack(release, folder, *library)
+            # This line copies Rust's own tests, which are not run here, from a folder that Cargo no longer has.
+            run("sed", "-i", r"\|debug/deps|d", folder / "bindings" / language / "dev.sh")
         unpack(release, folder, "tests/bindings")
     return cached(f"programs-{release}", [language, *programs, *(ROOT / path for path in library if is_upgraded)], make)
 
