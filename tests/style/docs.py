@@ -17,7 +17,7 @@ SUFFIXES = (".c", ".h", ".py", ".sh", ".md", ".scd", ".toml", ".trace", ".yaml",
 FROZEN = tuple(f"tests/compat/{name}/"
                for name in ("b7d519a", "5ebc2217", "ac792840", "2d2b54e3", "c865fc31", "46ba8c5c", "4cd84a92"))
 RULE = re.compile(r"(?<![\w%-])((?:CE|CM|PR|RB|WK|[ABCDEFGHJKLMNOPRSTUVWX])[0-9]{1,2}[abc]?)\b")
-NOT_RULES = {"C11"}  # the language standard
+NOT_RULES = {"C11", "C23"}  # the language standards
 PERFORMANCE = "docs/reference/performance.md"
 SECTIONS = "start", "concepts", "develop", "gateways", "operate", "reference"
 LIBRARY_PAGE, CORE_FUNCTIONS_MAX = "docs/man/libleat.3.scd", 40
