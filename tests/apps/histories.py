@@ -21,6 +21,7 @@ import time
 from gateways import PATIENCE, check, start_gateways, wait_for
 from cluster import library, must_run
 from test_udp import UDP, configure, give_address, wired
+from toolchains import go_tool
 
 CHECKER = os.path.join(os.path.dirname(os.path.abspath(__file__)), "checker")
 CLIENTS_PER_GATEWAY = 2
@@ -39,8 +40,7 @@ def verdict(cluster, history):
     """Returns "Ok" or "Illegal KEY". Go fetches the pinned module into its cache, outside the tree."""
     program = os.path.join(cluster.dir, "checker")
     if not os.path.exists(program):
-        must_run("/usr/bin/go", "build", "-buildvcs=false", "-o", program, ".", cwd=CHECKER,
-                 env={name: value for name, value in os.environ.items() if name != "GOROOT"}, timeout=300 * PATIENCE)
+        must_run(*go_tool(), "build", "-buildvcs=false", "-o", program, ".", cwd=CHECKER, timeout=300 * PATIENCE)
     return subprocess.run([program], input="".join(json.dumps(row) + "\n" for row in history), text=True, check=True,
                           stdout=subprocess.PIPE, timeout=600 * PATIENCE).stdout.strip()
 

@@ -8,6 +8,7 @@ import shutil
 import subprocess
 
 from remote import HERE, ROOT, WAIT, add_user, basic, certificate, check, main, must_run, same, served, until
+from toolchains import go_tool
 
 PROTO = ROOT / "service/remote"
 
@@ -15,8 +16,7 @@ PROTO = ROOT / "service/remote"
 def go(cluster, *words):
     """Works in a copy of the module, beside the programs that it builds."""
     module = shutil.copytree(HERE / "go", f"{cluster.dir}/go", dirs_exist_ok=True)
-    prefix = must_run(ROOT / "tools/toolchain.sh", "go").stdout.strip()
-    must_run("env", "-u", "GOROOT", "GOFLAGS=-buildvcs=false", "CGO_ENABLED=0", f"{prefix}/bin/go", *words, cwd=module)
+    must_run("env", "GOFLAGS=-buildvcs=false", *go_tool(), *words, cwd=module)
     return module
 
 
