@@ -5,11 +5,11 @@ import hashlib
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 from functools import partial
 
 from gateways import PATIENCE, check
+from toolchains import MAVEN_PLUGIN, go_tool, interpreter, jdk_tool
 
 CLIENTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "kv_clients")
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache")), "leat")
@@ -23,7 +23,7 @@ def run(*words, **options):
 
 def fetched(files, *command):
     """A folder outside the tree in which the command has run beside copies of the files."""
-    paths, digest = [os.path.join(CLIENTS, name) for name in files], hashlib.sha256()
+    paths, digest = [os.path.join(CLIENTS, name) for name in files], hashlib.sha256(repr(command).encode())
     for path in paths:
         with open(path, "rb") as file:
             digest.update(file.read())
@@ -44,17 +44,17 @@ def fetched(files, *command):
 
 
 def python(program):
-    folder = fetched(["requirements.txt"], sys.executable, "-m", "pip", "install", "--quiet", "--no-deps",
+    folder = fetched(["requirements.txt"], interpreter(), "-m", "pip", "install", "--quiet", "--no-deps",
                      "--target", "lib", "--requirement", "requirements.txt")
-    return ["env", f"PYTHONPATH={folder}/lib", sys.executable, os.path.join(CLIENTS, program)]
+    return ["env", f"PYTHONPATH={folder}/lib", interpreter(), os.path.join(CLIENTS, program)]
 
 
 def go(cluster, name):
     program = os.path.join(cluster.dir, name)
-    call = partial(run, "env", "-u", "GOROOT", cwd=os.path.join(CLIENTS, "go", name))
-    call("/usr/bin/go", "vet", ".")
-    check(not call("/usr/bin/gofmt", "-l", "."), "run gofmt")
-    call("/usr/bin/go", "build", "-buildvcs=false", "-o", program, ".")
+    call = partial(run, cwd=os.path.join(CLIENTS, "go", name))
+    call(*go_tool(), "vet", ".")
+    check(not call(*go_tool("gofmt"), "-l", "."), "run gofmt")
+    call(*go_tool(), "build", "-buildvcs=false", "-o", program, ".")
     return [program]
 
 
@@ -74,9 +74,8 @@ def redlock(_):
 
 
 def redisson(cluster):
-    jars = fetched(["pom.xml"], "mvn", "-B", "-q", "-DoutputDirectory=lib",
-                   "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies")
+    jars = fetched(["pom.xml"], "mvn", "-B", "-q", "-DoutputDirectory=lib", f"{MAVEN_PLUGIN}:copy-dependencies")
     path = ":".join([*glob.glob(jars + "/lib/*.jar"), cluster.dir])
-    run("javac", "-Xlint:all,-classfile,-path", "-Werror", "-cp", path, "-d", cluster.dir,
+    run(jdk_tool("javac"), "-Xlint:all,-classfile,-path", "-Werror", "-cp", path, "-d", cluster.dir,
         os.path.join(CLIENTS, "Locker.java"))
-    return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx128m", "-cp", path, "Locker"]
+    return [jdk_tool(), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx128m", "-cp", path, "Locker"]
