@@ -5,24 +5,25 @@ import functools
 import glob
 import os
 
-from wire import HERE, ROOT
+from wire import HERE
 from kv_programs import fetched, run
+from toolchains import MAVEN_PLUGIN, go_tool, interpreter, jdk_tool
 
 CLIENTS = os.path.join(HERE, "clients")
-FRANZ_GO = "github.com/twmb/franz-go@v1.22.3"
-PYTHON = "/usr/bin/python3"
-PIP = PYTHON, "-m", "pip"
+FRANZ_GO = "github.com/twmb/franz-go@v1.22.6"
+DEBIAN_PYTHON = "/usr/bin/python3"  # leat-kafka-compare uses Debian's confluent-kafka
 
 
 def java(project="tools"):
     jars = fetched([f"{CLIENTS}/{project}/pom.xml"], "mvn", "-B", "-q", "-DoutputDirectory=lib",
-                   "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies")
-    return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx768m", "-cp", f"{jars}/lib/*"]
+                   f"{MAVEN_PLUGIN}:copy-dependencies")
+    return [jdk_tool(), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx768m", "-cp", f"{jars}/lib/*"]
 
 
-def python_libraries():
-    return fetched([f"{CLIENTS}/requirements.txt"], *PIP, "install", "--quiet", "--target", "lib",
-                   "--requirement", "requirements.txt") + "/lib"
+def python_libraries(python=None):
+    """They are built for `interpreter()`, unless another Python is given."""
+    return fetched([f"{CLIENTS}/requirements.txt"], python or interpreter(), "-m", "pip", "install", "--quiet",
+                   "--target", "lib", "--requirement", "requirements.txt") + "/lib"
 
 
 def node_modules():
@@ -45,7 +46,8 @@ def kafka_python_source():
     if not glob.glob(f"{folder}/kafka_python-*/"):
         with open(f"{CLIENTS}/requirements.txt", encoding="ascii") as file:
             wanted, = (line.strip() for line in file if line.startswith("kafka-python"))
-        run(*PIP, "download", "--quiet", "--no-deps", "--no-binary", "kafka-python", wanted, cwd=folder)
+        run(interpreter(), "-m", "pip", "download", "--quiet", "--no-deps", "--no-binary", "kafka-python", wanted,
+            cwd=folder)
         run("tar", "xf", *glob.glob(f"{folder}/kafka_python-*.tar.gz"), cwd=folder)
     return glob.glob(f"{folder}/kafka_python-*/")[0]
 
@@ -54,7 +56,7 @@ def kafka_python_source():
 def franz_go_tests():
     program = os.path.join(os.path.dirname(node_modules()), FRANZ_GO.split("/")[-1] + ".test")
     if not os.path.exists(program):
-        go = "env", "-u", "GOROOT", "GOTOOLCHAIN=auto", run(f"{ROOT}/tools/toolchain.sh", "go").strip() + "/bin/go"
+        go = go_tool()
         run(*go, "mod", "download", FRANZ_GO, cwd="/")
         run(*go, "test", "-c", "-vet=off", "-o", program, "./pkg/kgo",
             cwd=os.path.join(run(*go, "env", "GOMODCACHE").strip(), FRANZ_GO))

@@ -12,7 +12,8 @@ from pathlib import Path
 
 from wire import Record
 from brokers import PATIENCE, check, equal, free_port, kafka, name, run_cases, wait_for, write_properties
-from programs import CLIENTS, PYTHON, java, node_modules, python_libraries, run
+from programs import CLIENTS, java, node_modules, python_libraries, run
+from toolchains import interpreter
 
 
 @contextlib.contextmanager
@@ -118,8 +119,8 @@ def mirror_maker_copies_a_topic_and_a_group(brokers):
 def confluent_kafka_copies_exactly_once(brokers):
     source, target, values = brokers.topic(), brokers.topic(), [b"%d" % i for i in range(2000)]
     source.append(*values)
-    run("env", f"PYTHONPATH={python_libraries()}", PYTHON, f"{CLIENTS}/pipeline.py", brokers.address, source.topic,
-        target.topic, "2000")
+    run("env", f"PYTHONPATH={python_libraries()}", interpreter(), f"{CLIENTS}/pipeline.py", brokers.address,
+        source.topic, target.topic, "2000")
     equal((target.await_stable().values(), len(target.values(is_committed=False)) > 2000), (values, True))
 
 

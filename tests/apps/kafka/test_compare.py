@@ -8,7 +8,7 @@ from wire import ROOT, Record
 from brokers import check, equal, leat, nodes
 from cluster import CALM, Cluster
 from gateways import run_gateway_tests
-from programs import PYTHON
+from programs import DEBIAN_PYTHON
 from test_protocol import alter
 
 # Each letter is a key, and a capital is its tombstone. The source deletes its first two records.
@@ -28,7 +28,7 @@ def only_deleted_records_are_excused(cluster: Cluster) -> None:
                                             for key in keys))
             equal(old.leader(topic).delete_before(2).error, "OK")
             equal({alter(side, topic, "cleanup.policy", policy) for side in (old, new)}, {"OK"})
-        done = subprocess.run([PYTHON, ROOT + "/apps/kafka/compare.py", old.address, new.address],
+        done = subprocess.run([DEBIAN_PYTHON, ROOT + "/apps/kafka/compare.py", old.address, new.address],
                               capture_output=True, text=True, timeout=300, check=False)
     found = [line.split("/0: the records differ")[0] for line in done.stdout.splitlines()[:-1]]
     check((done.returncode, found) == (1, ["repeated", "undeleted", "unpurged"]), f"{done}")

@@ -15,10 +15,11 @@ from brokers import Brokers, check, equal, leat, name, nodes, one, only
 from cluster import CALM, Cluster
 from gateways import program, run_gateway_tests
 from members import ask, lead, run, until
-from programs import CLIENTS, PYTHON, java, python_libraries
+from programs import CLIENTS, java, python_libraries
 from test_forks import LEASE_MS, Scene, end_of, epoch_of
 from test_recover import lose, recover_all
 from test_upgrade import PROGRAM, restart
+from toolchains import interpreter
 
 FIXTURE = ROOT + "/tests/compat/kafka3/backup.tar.xz"
 KEPT, LOST, NEW = ["a", "b"], ["c", "d"], ["w", "x", "y", "z"]
@@ -30,7 +31,7 @@ class Consumers:
     def __init__(self, brokers: Brokers, topic: str) -> None:
         self.outputs = []
         for words in ([*java(), f"{CLIENTS}/Follow.java"],
-                      ["env", f"PYTHONPATH={python_libraries()}", PYTHON, f"{CLIENTS}/follow.py"]):
+                      ["env", f"PYTHONPATH={python_libraries()}", interpreter(), f"{CLIENTS}/follow.py"]):
             for policy in "latest", "error":
                 self.outputs.append(path := Path(brokers.cluster.dir, name()))
                 with path.open("wb") as output:

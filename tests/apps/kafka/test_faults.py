@@ -9,11 +9,12 @@ import time
 
 from brokers import check, equal, leat, nodes
 from load import PARTITIONS, Load
-from programs import CLIENTS, PYTHON, python_libraries
+from programs import CLIENTS, python_libraries
 from cluster import Cluster
 from gateways import run_gateway_tests
 from links import cut, enter_namespace, mend
 from members import healthy, move, run, until
+from toolchains import interpreter
 
 
 def faults(cluster, gateway, topic):
@@ -33,8 +34,9 @@ def under_faults(cluster):
     brokers = leat(cluster, "--unhealthy-ms", "2000", "--timeout-ms", "10000", lease_ms=3000)
     copy = brokers.topic(len(PARTITIONS)).topic
     with Load(brokers) as load:
-        cluster.helpers.append(subprocess.Popen([PYTHON, f"{CLIENTS}/pipeline.py", brokers.address, load.topic, copy],
-                                                env={"PYTHONPATH": python_libraries()}))
+        cluster.helpers.append(subprocess.Popen(
+            [interpreter(), f"{CLIENTS}/pipeline.py", brokers.address, load.topic, copy],
+            env={"PYTHONPATH": python_libraries()}))
         load.await_turns("at the start")
         kinds = range(len(faults(cluster, brokers.gateways[0], load.topic)))
         for kind in (each for _ in range(int(os.environ.get("LEAT_ROUNDS", 1)))

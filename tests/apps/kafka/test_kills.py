@@ -5,10 +5,10 @@ import sys
 from functools import partial
 from pathlib import Path
 
-from wire import ROOT
 from brokers import PATIENCE, check, equal, leat, nodes, wait_for
 from programs import CLIENTS, java, run
 from gateways import run_gateway_tests
+from toolchains import go_tool, jdk_tool
 
 
 def kill_each(brokers, topics, clients, meanwhile=lambda: None):
@@ -33,15 +33,15 @@ def numbers(brokers, topic):
 
 
 def go_clients(cluster):
-    """sarama 1.45 takes its request versions from its setting. Neither producer is idempotent."""
-    program, tools = f"{cluster.dir}/clients", run(f"{ROOT}/tools/toolchain.sh", "go").strip() + "/bin"
-    go = partial(run, "env", "-u", "GOROOT", "CGO_ENABLED=0", cwd=f"{CLIENTS}/go")
-    go(f"{tools}/go", "build", "-buildvcs=false", "-o", program, ".")
-    equal(go(f"{tools}/go", "vet", ".") + go(f"{tools}/gofmt", "-l", "."), "")
-    brokers, kinds = leat(cluster, lease_ms=3000), ["2.4.0", "3.6.0", "kafka-go"]
+    """sarama 1.45 takes its request versions from its setting, and the latest negotiates. No producer is idempotent."""
+    latest, old, go = f"{cluster.dir}/latest", f"{cluster.dir}/old", partial(run, cwd=f"{CLIENTS}/go")
+    for program, module in (latest, "go.mod"), (old, "sarama-1.45/go.mod"):
+        go(*go_tool(), "build", "-buildvcs=false", f"-modfile={module}", "-o", program, ".")
+    equal(go(*go_tool(), "vet", ".") + go(*go_tool("gofmt"), "-l", "."), "")
+    brokers, kinds = leat(cluster, lease_ms=3000), {"2.4.0": old, "3.6.0": old, "4.3.1": latest, "kafka-go": latest}
     equal({brokers.create(kind).error for kind in kinds}, {"OK"})
     clients = [subprocess.Popen([program, brokers.address, kind, kind], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-               for kind in kinds]
+               for kind, program in kinds.items()]
     cluster.helpers += clients
     wait_for(lambda: all(brokers.committed(kind, kind).offset > 0 for kind in kinds), "the groups", 120, every=0.2)
     kill_each(brokers, kinds, clients)
@@ -53,7 +53,7 @@ def go_clients(cluster):
 def flink(cluster):
     """The job also fails at each kill. A transaction that it does not find and abort would block the topic."""
     *jvm, path = java("flink")
-    run("javac", "-Xlint:all,-classfile,-path", "-Werror", "-cp", path, "-d", cluster.dir,
+    run(jdk_tool("javac"), "-Xlint:all,-classfile,-path", "-Werror", "-cp", path, "-d", cluster.dir,
         f"{CLIENTS}/flink/Numbers.java")
     brokers, topics, failure = leat(cluster, lease_ms=3000), ["INCREMENTING", "POOLING"], Path(cluster.dir, "fail")
     equal({brokers.create(topic).error for topic in topics}, {"OK"})

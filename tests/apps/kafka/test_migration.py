@@ -16,12 +16,12 @@ from brokers import Brokers, Cluster, Producer, equal, kafka, leat, nodes, write
 from cluster import CALM
 from gateways import check, free_port, run_gateway_tests, wait_for
 from members import run
-from programs import PYTHON, python_libraries
+from programs import DEBIAN_PYTHON, python_libraries
 from test_clients import mirror_properties, running
 from test_protocol import alter
 from test_settings import SETTINGS, described
 
-sys.path.insert(0, python_libraries())
+sys.path.insert(0, python_libraries(sys.executable))
 client, admin = map(importlib.import_module, ("confluent_kafka", "confluent_kafka.admin"))
 
 CODECS = "none", "gzip", "snappy", "lz4", "zstd"
@@ -89,8 +89,8 @@ class Migration:
     def compare(self, *options: str) -> list[str]:
         """With Debian's client, as the package has it."""
         path = write_properties(self.cluster.dir + "/login", login(""))
-        done = subprocess.run([PYTHON, ROOT + "/apps/kafka/compare.py", self.address, self.new.address, *options,
-                               "--kafka-config", path, "--leat-config", path],
+        done = subprocess.run([DEBIAN_PYTHON, ROOT + "/apps/kafka/compare.py", self.address, self.new.address,
+                               *options, "--kafka-config", path, "--leat-config", path],
                               capture_output=True, text=True, timeout=600, check=False)
         lines = done.stdout.splitlines()
         check(lines and done.returncode == (len(lines) > 1), f"{done}")

@@ -7,7 +7,8 @@ import subprocess
 import sys
 
 from brokers import PATIENCE, check, run_cases, write_properties
-from programs import PYTHON, franz_go_tests, kafka_python_source, librdkafka_tests, python_libraries
+from programs import franz_go_tests, kafka_python_source, librdkafka_tests, python_libraries
+from toolchains import interpreter
 
 # Those that use a broker. The tests of share groups and of the new group protocol skip themselves.
 FRANZ_GO = ("^Test(MaxVersions|UnknownGroupOffsetFetchPinned|Ping|Issue|Consume|DirectPartitionPurge|"
@@ -79,7 +80,7 @@ def kafka_python(brokers):
         file.write("from unittest.mock import Mock\nExternalService = SpawnedService = Mock()\n")
     open(folder + "test/__init__.py", "ab").close()
     excluded = *KAFKA_PYTHON_EXCLUDED, "version_infer"  # both brokers are newer than the 2.4 that the others assume
-    words = [PYTHON, "-m", "pytest", "-v", "--tb=line", "--show-capture=no",
+    words = [interpreter(), "-m", "pytest", "-v", "--tb=line", "--show-capture=no",
              *(f"test/integration/test_{part}_integration.py" for part in ("admin", "consumer", "producer")),
              "-k", " and ".join(f"not {test}" for test in excluded)]
     check(passed(brokers, words, " PASSED ", folder, PYTHONPATH=python_libraries(), KAFKA_VERSION="2.4.0",

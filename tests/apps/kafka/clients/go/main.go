@@ -85,7 +85,7 @@ func withSarama(version string) func(first int64) {
 			_ = group.Consume(ctx, []string{topic}, handler{}) // it returns whenever its session ends
 		}
 	}()
-	// The retries of this release can reorder records, so the program sends them again itself.
+	// The retries of release 1.45 can reorder records, so the program sends them again itself.
 	return func(first int64) {
 		for number := first; number < first+batch; number++ {
 			message := &sarama.ProducerMessage{Topic: topic, Value: sarama.StringEncoder(fmt.Sprint(number))}
