@@ -16,8 +16,11 @@ from clients import HERE, cached, connect, rows, run
 from gateways import PATIENCE, check, run_gateway_tests, start_gateways
 from oracle import MySQL
 from test_sql_schema import run_script
+from toolchains import interpreter
 
-SQLALCHEMY, PYTEST = "SQLAlchemy==2.0.36", "pytest==8.3.4"
+# The suite of 2.1.11 needs NATIONAL CHAR and CAST AS FLOAT, which leat-sql lacks. test_sql_tools.py uses that release.
+SQLALCHEMY = "SQLAlchemy==2.0.36"
+PACKAGES = "pytest==9.2.0", "PyMySQL==1.2.4", "typing-extensions==4.16.0"
 REFERENCE_PASSES_MIN = 1300
 # A pattern for a test's name and fault, and the words with which the manual lists the refusal.
 REFUSALS = {
@@ -29,18 +32,18 @@ REFUSALS = {
 
 
 def fetch(path):
-    pip = sys.executable, "-m", "pip", "--quiet"
-    run(*pip, "install", "--no-compile", "--target", f"{path}/packages", PYTEST, "typing-extensions==4.12.2")
+    pip = interpreter(), "-m", "pip", "--quiet"
+    run(*pip, "install", "--no-compile", "--target", f"{path}/packages", *PACKAGES)
     run(*pip, "download", "--no-deps", "--no-binary", "SQLAlchemy", "--dest", path, SQLALCHEMY)
     run("tar", "-xf", *glob.glob(f"{path}/*.tar.gz"), "--strip-components=1", "-C", path)
 
 
 def run_suite(connection, address, folder, *options):
-    source = cached(f"{SQLALCHEMY} {PYTEST}", fetch)
+    source = cached(" ".join([SQLALCHEMY, *PACKAGES]), fetch)
     for name in "test", "test_schema":
         rows(connection, f"CREATE DATABASE {name}")
     done = subprocess.run(
-        [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--tb=native", "--maxfail=0", *options,
+        [interpreter(), "-m", "pytest", "-q", "-p", "no:cacheprovider", "--tb=native", "--maxfail=0", *options,
          f"--junitxml={folder}/results.xml", f"--dburi=mysql+pymysql://root@{address}", "test/dialect/test_suite.py"],
         cwd=source, env={**os.environ, "PYTHONPATH": f"{source}/lib:{source}/packages:{HERE}/tools"},
         capture_output=True, text=True, timeout=600 * PATIENCE)

@@ -17,6 +17,7 @@ from clients import HERE, cached, connect, rows, run
 from gateways import check, run_gateway_tests, start_gateways
 from oracle import MySQL
 
+# Django 6.1 refuses a server that reports a version below 8.4. It runs on Debian's Python, for Debian's mysqlclient.
 DJANGO = "Django==5.2.20"
 # The modules of a group share a process and a database.
 GROUPS = [
@@ -47,7 +48,7 @@ def fetch_django(folder):
     pip = sys.executable, "-m", "pip", "--quiet"
     run(*pip, "download", "--no-deps", "--no-binary", "Django", "--dest", folder, DJANGO)
     run("tar", "-xf", *glob.glob(f"{folder}/*.tar.gz"), "--strip-components=1", "-C", folder)
-    run(*pip, "install", "--target", f"{folder}/needs", "asgiref==3.9.1", "sqlparse==0.5.3")
+    run(*pip, "install", "--target", f"{folder}/needs", "asgiref==3.14.1", "sqlparse==0.6.1")
 
 
 def run_group(group, results, host, port=""):

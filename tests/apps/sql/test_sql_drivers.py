@@ -1,18 +1,17 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
 """leat-sql with mysql-connector-python, Connector/J and sysbench. The drivers go to a cache outside the tree."""
-import datetime
-import decimal
-import importlib
 import os
 import re
 import sys
 
 from clients import HERE, cached, connect, equal, new_database, rows, run
 from gateways import Gateway, certificate, check, run_gateway_tests, start_gateways
+from toolchains import MAVEN_PLUGIN, interpreter, jdk_tool
 
-CONNECTOR_PYTHON = "mysql-connector-python==9.1.0"
-CONNECTOR_J = "com.mysql:mysql-connector-j:9.1.0"
+CONNECTOR_PYTHON = "mysql-connector-python==26.10.0"
+CONNECTOR_INTERPRETER = "python3.14"  # its C extension has no build for 3.15
+CONNECTOR_J = "com.mysql:mysql-connector-j:26.10.0"
 
 
 def open_then_secured(cluster):
@@ -27,38 +26,22 @@ def open_then_secured(cluster):
 
 
 def connector_python(cluster):
-    sys.path.insert(0, cached(CONNECTOR_PYTHON, lambda path: run(
-        sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", path, CONNECTOR_PYTHON)))
-    connector = importlib.import_module("mysql.connector")
-    row = ("it's é", decimal.Decimal("19.90"), datetime.datetime(2024, 2, 29, 1, 2, 3, 456), datetime.date(1999, 1, 2),
-           datetime.timedelta(hours=30, seconds=1), 0.5, -5, None)
+    python = interpreter(CONNECTOR_INTERPRETER)
+    packages = cached(f"{CONNECTOR_PYTHON} {CONNECTOR_INTERPRETER}", lambda path: run(
+        python, "-m", "pip", "install", "--quiet", "--no-deps", "--target", path, CONNECTOR_PYTHON))
     for gateway, password in open_then_secured(cluster):
-        for is_pure, is_prepared in (True, False), (True, True), (False, False), (False, True):
-            connection = connector.connect(host="127.0.0.1", port=gateway.port, user="root", password=password,
-                                           database="db", use_pure=is_pure)
-            cursor = connection.cursor(prepared=is_prepared)
-            cursor.execute("DROP TABLE IF EXISTS p")
-            cursor.execute("CREATE TABLE p (id INT AUTO_INCREMENT PRIMARY KEY, a VARCHAR(9), b DECIMAL(6,2),"
-                           " c DATETIME(6), d DATE, e TIME, f DOUBLE, g SMALLINT, h INT)")
-            for end in connection.commit, connection.rollback:
-                cursor.execute("INSERT INTO p VALUES (NULL, %s, %s, %s, %s, %s, %s, %s, %s)",
-                               (*row[:4], "30:00:01", *row[5:]))
-                end()
-            connection.reset_session()
-            cursor = connection.cursor(prepared=is_prepared)
-            cursor.execute("SELECT * FROM p WHERE g < %s", (0,))
-            equal(cursor.fetchall(), [(1, *row)])
-            connection.close()
+        equal(run(python, os.path.join(HERE, "tools/connector.py"), str(gateway.port), password,
+                  env={**os.environ, "PYTHONPATH": packages}), "done\n")
 
 
 def connector_j(cluster):
     jars = cached(CONNECTOR_J, lambda path: run(
-        "mvn", "-B", "-q", "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy", f"-Dartifact={CONNECTOR_J}",
+        "mvn", "-B", "-q", f"{MAVEN_PLUGIN}:copy", f"-Dartifact={CONNECTOR_J}",
         f"-DoutputDirectory={path}", cwd=path))
     for gateway, password in open_then_secured(cluster):
         urls = [f"jdbc:mysql://127.0.0.1:{gateway.port}/db?user=root&password={password}&{option}" for option in
                 ("rewriteBatchedStatements=true", "useServerPrepStmts=true&emulateUnsupportedPstmts=false")]
-        equal(run("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", os.path.join(jars, "*"),
+        equal(run(jdk_tool(), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", os.path.join(jars, "*"),
                   os.path.join(HERE, "Driver.java"), *urls), "done\n")
 
 

@@ -13,9 +13,12 @@ import sys
 
 from clients import HERE, cached, equal, new_database, run
 from gateways import PATIENCE, check, run_gateway_tests, start_gateways
+from toolchains import MAVEN_PLUGIN, go_tool, interpreter, jdk_tool
 
 TOOLS = os.path.join(HERE, "tools")
-PYTHON_PACKAGES = ("Django==5.2.20", "SQLAlchemy==2.1.9", "alembic==1.20.1")
+# Django 6.1 refuses a server that reports a version below 8.4. It runs on Debian's Python, for Debian's mysqlclient.
+DJANGO = ("Django==5.2.20",)
+ALCHEMY = "SQLAlchemy==2.1.11", "alembic==1.21.0", "PyMySQL==1.2.4"
 
 
 def start(cluster):
@@ -24,9 +27,9 @@ def start(cluster):
     return gateways
 
 
-def python_environment(**more):
-    packages = cached(" ".join(PYTHON_PACKAGES), lambda path: run(
-        sys.executable, "-m", "pip", "install", "--quiet", "--target", path, *PYTHON_PACKAGES))
+def python_environment(python, wanted, **more):
+    packages = cached(" ".join([*wanted, os.path.basename(python)]), lambda path: run(
+        python, "-m", "pip", "install", "--quiet", "--target", path, *wanted))
     return {**os.environ, "PYTHONPATH": packages, **more}
 
 
@@ -46,7 +49,8 @@ def copy_of(cluster, name):
 def django(cluster):
     first, second, _ = start(cluster)
     site = copy_of(cluster, "django")
-    environment = python_environment(DJANGO_SETTINGS_MODULE="settings", LEAT_SQL_PORT=str(first.port))
+    environment = python_environment(sys.executable, DJANGO, DJANGO_SETTINGS_MODULE="settings",
+                                     LEAT_SQL_PORT=str(first.port))
 
     def manage(*words):
         return run(sys.executable, "-m", "django", *words, cwd=site, env=environment)
@@ -72,15 +76,15 @@ def django(cluster):
 
 
 def alchemy(cluster):
-    equal(run(sys.executable, "-W", "error", os.path.join(TOOLS, "alchemy.py"), str(start(cluster)[0].port),
-              env=python_environment()), "done\n")
+    equal(run(interpreter(), "-W", "error", os.path.join(TOOLS, "alchemy.py"), str(start(cluster)[0].port),
+              env=python_environment(interpreter(), ALCHEMY)), "done\n")
 
 
 def gorm(cluster):
     folder, program = os.path.join(TOOLS, "gorm"), os.path.join(cluster.dir, "gorm")
-    equal(run("/usr/bin/gofmt", "-l", folder), "")
-    run("/usr/bin/go", "vet", ".", cwd=folder)
-    run("/usr/bin/go", "build", "-buildvcs=false", "-o", program, ".", cwd=folder)
+    equal(run(*go_tool("gofmt"), "-l", folder), "")
+    run(*go_tool(), "vet", ".", cwd=folder)
+    run(*go_tool(), "build", "-buildvcs=false", "-o", program, ".", cwd=folder)
     equal(run(program, str(start(cluster)[0].port)).splitlines()[-1], "done")
 
 
@@ -95,11 +99,12 @@ def node(cluster, program):
 def java(cluster):
     folder = copy_of(cluster, "java")
     packages = cached_for(os.path.join(folder, "pom.xml"), "mvn", "-B", "-q", "-DoutputDirectory=.",
-                          "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies")
+                          f"{MAVEN_PLUGIN}:copy-dependencies")
     path = ":".join([folder, *glob.glob(os.path.join(packages, "*.jar"))])
-    run("javac", "-Xlint:all", "-Werror", "-cp", path, "Tools.java", cwd=folder)
+    run(jdk_tool("javac"), "-Xlint:all", "-Werror", "-cp", path, "Tools.java", cwd=folder)
     ports = [str(gateway.port) for gateway in start(cluster)[:2]]
-    equal(run("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", path, "Tools", folder, *ports), "done\n")
+    equal(run(jdk_tool(), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", path, "Tools", folder, *ports),
+          "done\n")
 
 
 if __name__ == "__main__":
