@@ -17,7 +17,7 @@ from workload import Figures, call
 
 SOURCES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "jvm")
 BINDING = os.path.join(SOURCES, "../../../bindings/java")
-COPY_GOAL = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
+COPY_GOAL = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies"
 JAVA = ["java", "-XX:+UseParallelGC", "-XX:-UsePerfData",
         "--add-opens", "java.base/jdk.internal.misc=ALL-UNNAMED", "--add-opens", "java.base/java.util.zip=ALL-UNNAMED"]
 
