@@ -55,13 +55,28 @@ static int fetch_base(struct agent *agent, const struct snapshot *base)
     return LEAT_EAGAIN;
 }
 
+/* True if the report may be older than an accepted loss that has moved its output offset. A process
+ * confirms output behind a jump only when it knows of that jump. */
+static bool predates_jump(const struct amendments *amendments, const struct member *member)
+{
+    for (uint64_t i = 0; i < amendments->count; i++) {
+        const struct amendment *jump = &amendments->items[i];
+        if (jump->kind == AMEND_JUMP && jump->offset <= member->progress.output_offset &&
+            member->compared_end < jump->value)
+            return true;
+    }
+    return false;
+}
+
 /* The log cannot show that an output of this process is one too many. The senior's report can. */
 static struct progress reference_of(struct agent *agent)
 {
     struct store *store = &agent->store;
     const struct member *senior = control_senior(&store->control, store->control_time_ns);
-    const struct progress progress =
-        senior && senior->id != agent->report.member.id ? senior->progress : (struct progress){0};
+    if (!senior || senior->id == agent->report.member.id ||
+        predates_jump(&store->control.amendments, senior))
+        return (struct progress){0};
+    const struct progress progress = senior->progress;
     return progress.offset > 0 && store_has_history(store, &progress) == 1 ? progress
                                                                            : (struct progress){0};
 }

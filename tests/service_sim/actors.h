@@ -131,6 +131,7 @@ void scene_remote(void);
 void scene_many(void);
 void scene_forgetful(void);
 void scene_rescue(void);
+void scene_corrected(void);
 void scene_newcomer(void);
 void scene_fatal_snapshot(void);
 void scene_fatal_input(void);

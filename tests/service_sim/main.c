@@ -34,6 +34,7 @@ static const struct scene {
     {"faults", scene_faults, 8},
     {"forgetful", scene_forgetful, 2},
     {"rescue", scene_rescue, 2},
+    {"corrected", scene_corrected, 1},
     {"newcomer", scene_newcomer, 3},
     {"fatal-snapshot", scene_fatal_snapshot, 1},
     {"fatal-input", scene_fatal_input, 1},

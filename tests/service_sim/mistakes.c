@@ -112,6 +112,30 @@ void scene_rescue(void)
     require_healthy();
 }
 
+/* SC2: a right build replaces the wrong one that has published. The killed process may still count
+ * as the senior when the operator voids its output. */
+void scene_corrected(void)
+{
+    struct resumption resumption;
+    create(NO_LIMIT, 0, 0);
+    struct process *wrong = process_serve((struct build){.flaws = FLAW_SPELLS_WRONG});
+    must_call(VERB_SPELL, 0, "liveness");
+    for (uint64_t count = random_below(3); count > 0; count--)
+        must_call(VERB_ADD, 1, "liveness");
+    world_sleep(random_below(2 * SECOND));
+    world_kill(&wrong->program);
+    observed.may_halt = true;
+    for (uint64_t count = random_between(1, 2); count > 0; count--)
+        process_start((struct build){0});
+    AWAIT(health(PROBLEM_HALTED), 15, "SC2", "the difference halts nothing");
+    world_sleep(one_in(4) ? random_below(6 * SECOND) : 0);
+    REQUIRE(step_resume(&operator_store, true, &resumption) == LEAT_OK, "SC2",
+            "the accepted loss halts the service again: %s", operator_store.why);
+    observed.may_halt = false;
+    must_call(VERB_ADD, 1, "SC2");
+    require_healthy();
+}
+
 static void require_lone_stop(const struct process *newcomer)
 {
     struct resumption resumption;
