@@ -32,7 +32,7 @@ def release_packages(release):
         run("git", "archive", "--prefix=source/", "--output", f"{folder}/source.tar", release, cwd=SOURCE)
         run("tar", "-xf", "source.tar", cwd=folder)
         package(folder / "source", folder / "dist")
-    folder = cached(f"packages-{release}", [installed("gcc")], make)
+    folder = cached(f"packages-{release}", [installed("/usr/bin/gcc")], make)
     return f"{folder}/source", f"{folder}/dist"
 
 

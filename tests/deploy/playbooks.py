@@ -57,8 +57,9 @@ def process_of(host):
 
 
 def package(source, dist):
-    """debhelper replaces the home directory, where ccache would look."""
+    """debhelper replaces the home directory, where ccache would look. A release's script takes any compiler."""
     env = {**os.environ, "CCACHE_DIR": run("ccache", "--get-config", "cache_dir").stdout.strip(),
+           "PATH": "/usr/sbin:/usr/bin:/sbin:/bin",
            "DEB_CFLAGS_APPEND": "-g0", "DPKG_DEB_COMPRESSOR_TYPE": "gzip"}
     run(f"{source}/tools/package.sh", "--out", dist, env=env)
 
@@ -87,7 +88,7 @@ def build():
         check(not older.exists(), "package.sh left an older version")
     if os.geteuid() != 0 or not own_cgroup():
         raise Skip("needs root and cgroup2")
-    dist = os.environ.get("LEAT_TEST_PACKAGES") or str(cached("packages", [installed("gcc"), *PACKAGED], make))
+    dist = os.environ.get("LEAT_TEST_PACKAGES") or str(cached("packages", [installed("/usr/bin/gcc"), *PACKAGED], make))
     packages = [glob.glob(f"{dist}/{name}_*.deb")[0] for name in PACKAGES]
     return dist, packages, image_for(packages)
 
