@@ -22,7 +22,7 @@ test_packages=("${first_test_packages[@]}" ccache git clang-format clang-tidy fl
 test_packages+=(ansible-lint yamllint checkstyle cppcheck php-codesniffer libxml2-utils tidy sassc) # for lint.py
 test_packages+=(cmake python3-dev python3-venv maven) # for the bindings; toolchain.sh installs their compilers
 all_test_packages=(clang libclang-rt-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
-  sysbench default-jdk-headless maven python3-pip golang-go ansible-core mmdebstrap debian-archive-keyring
+  sysbench default-jdk-headless maven python3-pip ansible-core mmdebstrap debian-archive-keyring
   libhdrhistogram-java python3-mysqldb nodejs redis-server php-cli php-mysql php-redis php-illuminate-cache php-illuminate-redis)
 compare_packages=(g++ libuv1-dev libraft-dev libnats-dev nats-server etcd-server redis-server libhiredis-dev
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc mariadb-server galera-4 rsync lsof sysbench

@@ -150,7 +150,7 @@ if [ "${stages[*]}" = first ]; then
 elif $is_short; then
   packages=--tests toolchains=(go java java17 python rust mysql)
 else
-  packages=--all-tests toolchains=(go java java17 python rust mysql java21 java25 go1.23 rust1.85)
+  packages=--all-tests toolchains=(go java java17 python rust mysql java21 java25 go1.23 python3.14 rust1.85)
 fi
 tools/deps.sh $packages
 [ "$mode" != --build ] || toolchains=()

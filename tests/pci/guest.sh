@@ -87,6 +87,7 @@ ldd "${programs[@]}" "${plugins[@]}" | grep -o '[[:space:]]/[^ ]*' | sort -u | w
   mkdir -p "$root$(dirname "$library")"
   cp -L "$library" "$root$library"
 done
+cp --parents /etc/ld.so.cache "$root" # a compiler's libraries may lie outside the default folders
 for module in "${modules[@]}"; do
   find "$kernel/lib/modules" -name "$module.ko" -exec cp {} "$root/modules/" \;
 done
