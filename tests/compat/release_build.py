@@ -8,12 +8,13 @@ from fixtures import HERE
 from build_cache import cached, installed, locked
 from cluster import Skip, check
 
-FOLDER = "build-test/plain"  # as in tools/test.sh, so that the compiler cache knows the unchanged files
+FOLDER = "build-test/plain"  # the same for all releases, so that the compiler cache knows the unchanged files
 PROGRAMS = "tools/leat", "tools/leatd", "tests/system/ledger", "tests/system/transact"
+PATH = "/usr/sbin:/usr/bin:/sbin:/bin"  # a release was written for Debian's compiler and Python
 
 
 def call(*words, cwd):
-    done = subprocess.run(words, cwd=cwd, capture_output=True, text=True, check=False)
+    done = subprocess.run(words, cwd=cwd, env={**os.environ, "PATH": PATH}, capture_output=True, text=True, check=False)
     check(done.returncode == 0, f"{' '.join(map(str, words))}: {done.stdout[-2000:]} {done.stderr[-2000:]}")
 
 
@@ -29,7 +30,7 @@ def release_build(commit, programs=PROGRAMS):
         call("sh", "-c", 'git archive "$0" | tar -x -C "$1"', commit, source, cwd=root)
         has_option = "'tests'" in (source / "meson_options.txt").read_text(encoding="utf-8")
         call("meson", "setup", FOLDER, *["-Dtests=true"] * has_option, "-Doptimization=2", "-Ddebug=false", cwd=source)
-    source = cached(f"release-{commit}", [installed("cc", "meson")], configure)
+    source = cached(f"release-{commit}", [installed("cc", "meson", path=PATH)], configure)
     with locked(source.parent):
         call("ninja", "-C", FOLDER, *programs, cwd=source)
     return source / FOLDER
