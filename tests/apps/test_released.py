@@ -42,6 +42,8 @@ def unpack(folder: Path) -> None:
         raise tap.Skip(f"needs commit {RELEASE} in the git history")
     subprocess.run(["bash", "-o", "pipefail", "-c", 'git archive "$0" | tar -x -C "$1"', RELEASE, folder], cwd=ROOT,
                    check=True)
+    # This line copies Rust's own tests, which are not run here, from a folder that Cargo no longer has.
+    subprocess.run(["sed", "-i", r"\|debug/deps|d", folder / "bindings/rust/dev.sh"], check=True)
     for reason, name, old, new in CORRECTED:
         text = (file := folder / "tests/apps" / name).read_text(encoding="utf-8")
         check(text.count(old) == 1, f"{reason}: {name} must have this once: {old}")
@@ -49,7 +51,7 @@ def unpack(folder: Path) -> None:
 
 
 def output_of(job: str) -> tuple[int, str]:
-    source, (script, *words) = cached(f"source-{RELEASE}", [repr(CORRECTED)], unpack), job.split()
+    source, (script, *words) = cached(f"source-{RELEASE}", [Path(__file__)], unpack), job.split()
     variables = {**os.environ, "LEAT_BUILD": os.path.abspath(BUILD), "LEAT_TEST_STAGE": "short"}
     with subprocess.Popen([sys.executable, "-B", source / "tests/apps" / script, *words], env=variables, text=True,
                           errors="replace", stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
