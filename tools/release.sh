@@ -5,6 +5,7 @@
 # Runs every test, tries the packages on a clean system, and measures the figures. Needs root, and a machine that
 # does nothing else. It stops at the first step that fails. After an interruption or a fix, the same command
 # repeats only what has not passed with the same inputs. Its files are in build-release/VERSION.
+# To continue the tests on another machine, commit build-test/passed.txt as tests/passed.txt.
 # docs/internals/releasing.md has the steps before and after it.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -36,7 +37,8 @@ grep -E '^(program:|stage) |^[0-9]+ passed, ' "$out/tests.txt" >>"$out/summary.t
 
 # Of the documents, this step reads only the tutorial. The job "deploy" builds the packages with all of them.
 step=packages
-inputs=$({ git ls-files -z -- ':!*.md' ':!docs' | xargs -0 sha256sum; cat docs/start/order-book.md; } | sha256sum)
+inputs=$({ git ls-files -z -- ':!*.md' ':!docs' ':!tests/passed.txt' | xargs -0 sha256sum
+  cat docs/start/order-book.md; } | sha256sum)
 record=$out/packages-${inputs::16}
 if [ ! -s "$record" ]; then
   env -u LEAT_TEST_PACKAGES tools/clean_debian.sh --packages

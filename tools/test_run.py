@@ -23,7 +23,8 @@ from failed_seeds import FailedSeeds
 from lint_cache import cache_folder
 from test_hiding import hidden_from, hide
 from test_jobs import CORES, ROOT, SHORT_STAGES, Job, Kind, jobs_of, matches, read, tests_of
-from test_results import Result, Results, content_of
+from test_passes import COMMITTED, Passes, Result
+from test_results import Results, content_of
 from test_summary import Sum, report
 
 ON_DISK = "deploy", "system storage, slow", "operations, every action"  # like the jobs that run alone
@@ -184,6 +185,7 @@ def run_all(jobs: list[Job], results: Results, resumes: bool = False,
         results.store(job, result, verdict == "ok")
         if "seed" in result and job.stage != "sim" and verdict != "skipped":
             failed_seeds(job).update(result["seed"], verdict == "ok")
+        results.list_passes([job])
 
     waiting = []
     for job in jobs:
@@ -191,6 +193,7 @@ def run_all(jobs: list[Job], results: Results, resumes: bool = False,
             total.take(result)
         else:
             waiting.append(job)
+    results.list_passes(jobs)
     print(f"{len(waiting)} jobs to run, {len(total.results)} recorded", flush=True)
     run(sorted(waiting, key=lambda job: (not failed_seeds(job).stored(), job.stage not in SHORT_STAGES,
                                          job.stage != "endurance", job.kind, not job.is_replay,
@@ -238,7 +241,8 @@ def main() -> int:
         signal.signal(number, lambda received, _: sys.exit(128 + received))
     is_release, resumes = given.mode == "--release", given.mode in ("--all", "--release")
     every = [job for stage in given.stages for job in jobs_of(stage, given.builds, is_release)]
-    jobs, results = chosen(every, given), Results(ROOT, given.built)
+    passes = Passes(ROOT / COMMITTED, given.builds / "passed.txt") if is_release else None
+    jobs, results = chosen(every, given), Results(ROOT, given.built, passes)
     partial = {job.stage for job in every if job not in jobs}  # a floor is for a whole stage
     counted = [job for job in jobs if job.is_gate or job.stage not in partial]
     for job in jobs:

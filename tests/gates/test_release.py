@@ -123,6 +123,41 @@ def a_release_resumes_and_repeats_only_what_changed(folder: str) -> None:
     release(True, {"docs", "system", "packages", *SETS})
 
 
+def a_release_continues_on_another_machine(folder: str) -> None:
+    if not test_hiding.can_hide():
+        raise tap.Skip("needs root")
+    source = Repository(folder)
+    tests = {"docs", "system"}
+
+    def move() -> None:
+        shutil.copy(source.root / "build/passed.txt", source.root / "tests/passed.txt")
+        source.commit()
+        shutil.rmtree(source.root / "build/leat")
+
+    def ran(*command: str, code: int = 0, stop_at: str = "") -> set[str]:
+        done = source.run(*command, stop_at=stop_at)
+        assert done[0] == code, done
+        return done[1]
+    assert ran("tools/test.sh", "--release", code=143, stop_at="system") == tests
+    move()
+    assert ran("tools/release.sh") == {"system", "packages", *SETS}, "the floor of two tests needs the listed one"
+    move()
+    assert ran("tools/release.sh") == set(), "the list is an input"
+    assert ran("tools/test.sh", "--all") == tests, "the list counts outside a release"
+    source.write("build/fail", "system")
+    assert ran("tools/test.sh", "--stage", code=1) == tests
+    assert ran("tools/test.sh", "--release", code=1) == {"system"}, "the list overrules a later failure"
+    move()
+    source.write("build/fail", "")
+    assert ran("tools/test.sh", "--release") == {"system"}, "a job that failed is listed"
+    move()
+    source.write("node/node.c", "edited")
+    assert ran("tools/test.sh", "--release") == tests
+    source.write("tests/passed.txt", "<<<<<<< HEAD\n")
+    code, started, output = source.run("tools/test.sh", "--release")
+    assert (code, started) == (1, set()) and "tests/passed.txt:1: this is no record" in output, output
+
+
 def published_figures_stay_until_their_programs_change(folder: str) -> None:
     source = Repository(folder)
     source.write(PAGE, f"Measured on commit {source.run('git', 'rev-parse', 'HEAD')[2][:8]}: "
@@ -167,6 +202,6 @@ def a_soak_repeats_its_parts_until_it_is_stopped(folder: str) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(tap.run_tests([a_release_resumes_and_repeats_only_what_changed,
+    sys.exit(tap.run_tests([a_release_resumes_and_repeats_only_what_changed, a_release_continues_on_another_machine,
                             published_figures_stay_until_their_programs_change, each_table_of_figures_names_its_commit,
                             a_soak_repeats_its_parts_until_it_is_stopped]))

@@ -8,14 +8,17 @@ import sys
 import time
 from dataclasses import replace
 from pathlib import Path
+from unittest import mock
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tools"), str(ROOT / "tests")]
 import changes  # noqa: E402
 import tap  # noqa: E402
 import test_hiding  # noqa: E402
+import test_results  # noqa: E402
 import test_run  # noqa: E402
 from test_jobs import Job, Kind, jobs_of  # noqa: E402
+from test_passes import Passes  # noqa: E402
 from test_results import Results  # noqa: E402
 from test_summary import Sum  # noqa: E402
 
@@ -83,6 +86,40 @@ def a_record_follows_its_inputs(folder):
     assert not results.find(job), "a file was newer than the build"
 
 
+def a_listed_pass_needs_the_same_programs_and_gives_the_same_sums(folder):
+    root, build, listed = Path(folder, "source"), Path(folder, "plain"), Path(folder, "passed.txt")
+    for path in root / "main.c", build / "meson-info/intro-buildoptions.json", build / "program":
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text("[]")
+    changes.git("init", root=root)
+    os.environ["XDG_CACHE_HOME"] = folder
+    outputs = {("slow", "tap"): {"result": "OK", "stdout": "1..3\nok 1\nok 2\nok 3\n"},
+               ("slow", "plain"): {"result": "OK", "stdout": ""},
+               ("fuzz", "fuzz"): {"gate": "fuzz", "passed": 2, "failed": [], "skipped": [],
+                                  "counts": {"targets": 2, "executions.wire": 9}}}
+    jobs = [Job(stage, name, Kind.BESIDE, build, [name], is_gate=stage == "fuzz", programs=[build / "program"])
+            for stage, name in outputs]
+
+    def summed(results):
+        total = Sum()
+        for job in jobs:
+            total.take(results.find(job))
+        return total.passed, total.failed, total.counts
+    here = Results(root, time.time() + 1, Passes(listed, listed))
+    for job, output in zip(jobs, outputs.values()):
+        here.store(job, {"stage": job.stage, "name": job.name, "duration": 1, "cpu": 1} | output, True)
+    here.list_passes(jobs)
+    sums, seed, text = summed(here), here.seed_of(jobs[0]), listed.read_text()
+    assert sums == (6, [], {"slow.subtests": 4, "fuzz.targets": 2, "fuzz.executions.wire": 9}), sums
+    with mock.patch.object(test_results, "PACKAGES", root / "main.c"):
+        assert not Results(root, 0).find(jobs[0]), "the cache ignores the packages"
+        there = Results(root, 0, Passes(listed, listed))
+        there.list_passes(jobs)
+        assert (summed(there), there.seed_of(jobs[0]), listed.read_text()) == (sums, seed, text)
+        (build / "program").write_text("another compiler's")
+        assert not any(map(there.find, jobs))
+
+
 def a_document_is_an_input_of_those_who_can_read_it(folder):
     if not test_hiding.can_hide():
         raise tap.Skip("needs root")
@@ -131,5 +168,6 @@ def a_failed_seed_is_tried_first_until_it_passes(folder):
 
 if __name__ == "__main__":
     sys.exit(tap.run_tests([kinds_exclude_each_other, every_bad_end_fails, a_record_follows_its_inputs,
+                            a_listed_pass_needs_the_same_programs_and_gives_the_same_sums,
                             a_document_is_an_input_of_those_who_can_read_it,
                             a_failed_seed_is_tried_first_until_it_passes]))
