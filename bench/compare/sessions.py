@@ -23,12 +23,12 @@ WARM_S = .1
 class Many(Echo):
     def warm_up(self) -> None:
         """Only shows that the caller is up. Each row warms the JIT with its own load."""
-        self.ask("open 1")
-        self.run(self.full._replace(inflight=1), 0, WARM_WINDOW_S)
+        self.open(1)
 
     def open(self, count: int) -> None:
-        with self.awake():
-            self.ask(f"open {count}")
+        """Waits for replies too. After 1,000 remote sessions have opened, Aeron's first takes longer than a window."""
+        self.ask(f"open {count}")
+        self.run(self.full._replace(inflight=1), 0, WARM_WINDOW_S)
 
 
 class ManyOrders(Book):
@@ -95,7 +95,8 @@ def row_of(name: str, point: Point, clusters: dict[str, Many], options: argparse
     """The warm-up alternates too, because Aeron's requests to its archive time out if it is stopped for long."""
     sides = {side: functools.partial(cluster.window, point) for side, cluster in clusters.items()}
     for cluster in clusters.values():
-        cluster.open(point.inflight)
+        with cluster.awake():
+            cluster.open(point.inflight)
     for window in [*sides.values()] * math.ceil(options.jvm_warm / (options.warm + options.seconds)):
         window()
     return pairs.row_of(name, pairs.alternate(sides, options.pairs), ("rate", "cpu", "p50", "p99"))
