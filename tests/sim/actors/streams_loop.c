@@ -152,9 +152,11 @@ void stream_loop_turn(struct stream_loop *loop)
     struct pollfd look = {.fd = loop->descriptor, .events = POLLIN};
     struct leat_result result;
     sim_current->must_not_wait = false;
-    if (poll(&look, 1, SLEEP_MS) == 0 && poll(&look, 1, 0) == 0 &&
-        client_tasks_due_ns(loop->client) + SIM_MS < client_now_ns())
-        world_fail("NB2", "a client sleeps while a task is due");
+    if (poll(&look, 1, SLEEP_MS) == 0 && poll(&look, 1, 0) == 0) {
+        uint64_t due_ns = client_tasks_due_ns(loop->client); /* UINT64_MAX: nothing is due */
+        if (due_ns != UINT64_MAX && due_ns + SIM_MS < client_now_ns())
+            world_fail("NB2", "a client sleeps while a task is due");
+    }
     stream_loop_rest(TURN_NS);
     bulk_start(loop);
     loop->polled_ns = client_now_ns();
