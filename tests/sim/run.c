@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "check.h"
+#include "configs.h"
 #include "client.h"
 #include "cluster.h"
 #include "costs.h"
@@ -96,7 +97,7 @@ static void run_stuck(void)
     uint64_t begun_ns = world.now_ns, handed_ns = 16 * draw.election_ms * SIM_MS;
     const char *why = "";
     if (!check_leader(1, &stuck_node) || !check_may_be_stuck(stuck_node) ||
-        check_majority_awaits_a_copy_from(stuck_node))
+        configs_majority_awaits_a_copy_from(stuck_node))
         return;
     fault_counts.stuck++;
     for (uint32_t id = 0; id <= draw.logs; id++)

@@ -215,9 +215,6 @@ bool check_awaits_the_others(void);
 bool check_runs_block_a_log(void);
 /* The others are a majority of every configuration, and nothing is wrong with their disks. */
 bool check_may_be_stuck(unsigned node);
-/* It leads a log whose other voters are a majority only with one that has just a tail cache (TC9).
- * That voter's replica has yet to be read from this node's disk. */
-bool check_majority_awaits_a_copy_from(unsigned node);
 /* From one to the other its disk does nothing, for longer than a leader may put up with. */
 void check_stuck_begin(unsigned node);
 void check_stuck_look(unsigned node); /* often in between, and just before the end */

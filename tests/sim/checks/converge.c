@@ -286,25 +286,6 @@ bool check_may_be_stuck(unsigned node)
     return missing <= draw_minority();
 }
 
-bool check_majority_awaits_a_copy_from(unsigned node)
-{
-    for (uint32_t id = 0; id <= draw.logs; id++) {
-        const struct replica *replica = &check_replicas[node][id];
-        if (!replica->log || replica->role != LEAT_LEADER)
-            continue;
-        const struct leat_log_config *config = &replica->log->group.config;
-        unsigned others = 0, caches = 0;
-        for (unsigned i = 0; i < config->count; i++) {
-            unsigned host = configs_host(config, i);
-            others |= (unsigned)(host != node) << i;
-            caches |= (unsigned)check_replicas[host][id].is_cache << i;
-        }
-        if (configs_is_quorum(config, others) && !configs_is_quorum(config, others & ~caches))
-            return true;
-    }
-    return false;
-}
-
 /* A log that sleeps is looked at in each survey, four times a second. The transfer follows. */
 #define STUCK_NOTICED_NS (300 * SIM_MS)
 
