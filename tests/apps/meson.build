@@ -53,7 +53,7 @@ test('apps promotions', python, args: files('test_promotions.py'), env: apps_env
 
 foreach gateway : ['grpc', 'kafka', 'kv', 'sql']
   test('apps ' + gateway + ' released', python, args: [files('test_released.py'), gateway],
-    depends: [kafka_depends, tally_depends, lag_survey, leat_grpc, leat_kv, leat_sql, example_counter],
+    depends: [kafka_depends, tally_depends, lag_survey, leat_grpc, leat_kv, leat_sql, example_counter, traders],
     env: apps_env, protocol: 'tap', timeout: 1800, suite: ['apps', 'unsanitized', 'slow'])
 endforeach
 test('apps planted bugs', python, args: [files('../sim/planted'), '--scripts', '--no-rebuild', '--jobs', '3'],

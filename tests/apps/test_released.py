@@ -16,25 +16,22 @@ from gateways import BUILD, check
 import tap
 from build_cache import cached
 
-RELEASE = "7fbebc4c"
+RELEASE = "19685c2d"
 ROOT = Path(__file__).resolve().parents[2]
 # The commands of its short jobs, in tests/apps.
 JOBS = {
-    "grpc": [f"grpc/test_{name}.py" for name in ("grpc", "grpc_limits", "remote_caller")],
+    "grpc": [f"grpc/test_{name}.py" for name in (
+        "grpc", "grpc_limits", "grpc_forks", "grpc_sessions", "many_sessions", "remote_caller")],
     "kafka": ["kafka/test_compressed.py cb5 cb3 kf6", *(f"kafka/test_{name}.py" for name in (
-        "protocol", "rules", "format", "cut", "admin", "settings", "logins", "format2", "compare", "lag"))],
+        "protocol", "rules", "format", "forks", "cut", "admin", "settings", "logins", "format2", "compare", "lag"))],
     "kv": [f"test_{name}.py" for name in (
-        "kv", "kv_backup", "kv_features", "kv_sets", "gateway", "service_limit", "local")],
+        "kv", "kv_backup", "kv_features", "kv_forks", "kv_sets", "gateway", "service_limit", "local")],
     "sql": ["sql/compare.py", *(f"sql/test_{name}.py" for name in (
         "sql", "sql_formats", "sql_waits", "sql_plans", "sql_schema"))],
 }
 # Its assertions of a refusal or a wrong result that was corrected since. Only these are replaced, so the rest of their
 # subtests runs. Each row has the reason, the file, the old text and the new one.
-CORRECTED: list[tuple[str, str, str, str]] = [
-    ("version 4 of the keyspace exists now", "test_kv_features.py", f'UPGRADE, b"4", bytes(16))){rest}',
-     f'UPGRADE, b"5", bytes(16))){rest}') for rest in (",", "\n")] + [
-    ("a request beyond a connection's 32 MiB waits for its window now", "grpc/test_grpc_limits.py",
-     'range(9)]\n    raw.ends(unfinished[-1], Code.RESOURCE_EXHAUSTED, "32 MiB")', "range(8)]")]
+CORRECTED: list[tuple[str, str, str, str]] = []
 
 
 def unpack(folder: Path) -> None:
@@ -42,8 +39,6 @@ def unpack(folder: Path) -> None:
         raise tap.Skip(f"needs commit {RELEASE} in the git history")
     subprocess.run(["bash", "-o", "pipefail", "-c", 'git archive "$0" | tar -x -C "$1"', RELEASE, folder], cwd=ROOT,
                    check=True)
-    # This line copies Rust's own tests, which are not run here, from a folder that Cargo no longer has.
-    subprocess.run(["sed", "-i", r"\|debug/deps|d", folder / "bindings/rust/dev.sh"], check=True)
     for reason, name, old, new in CORRECTED:
         text = (file := folder / "tests/apps" / name).read_text(encoding="utf-8")
         check(text.count(old) == 1, f"{reason}: {name} must have this once: {old}")

@@ -13,7 +13,7 @@ foreach language : ['go', 'java', 'python', 'rust']
   endforeach
 endforeach
 foreach language : ['c', 'go', 'java', 'java17', 'python', 'rust']
-  foreach release : ['03b9be44', '7fbebc4c']
+  foreach release : ['03b9be44', '7fbebc4c', '19685c2d']
     foreach library : language == 'java17' ? ['kept'] : ['kept', 'upgraded']
       test('bindings ' + language + ', services of ' + release + ' ' + library, python,
         args: [files('test_released_services.py'), language, release, library], depends: binding_depends,

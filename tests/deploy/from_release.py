@@ -17,10 +17,11 @@ from playbooks import SOURCE, Playbooks, boot, build, package, process_of
 from service_load import ServiceLoad, compile_tally
 
 UNITS = ["leat", "leat-sql", "leat-kv", "leat-kafka", "leat-keeper"]
-FORMAT_1, PREVIOUS = "03b9be44", "7fbebc4c"  # the services of 0.4.0 have format 1
+FORMAT_1 = "03b9be44"  # the services of 0.4.0 have format 1
 # What each release's programs print as their version, its units, and the version of its keyspaces.
 RELEASES = {"5ebc2217": ("0.1.0", UNITS[:3], "2"), "2d2b54e3": ("0.4.0~dev", UNITS, "2"),
-            FORMAT_1: ("0.4.0", UNITS, "3"), PREVIOUS: ("0.5.0", [*UNITS, "leat-grpc"], "3")}
+            FORMAT_1: ("0.4.0", UNITS, "3"), "7fbebc4c": ("0.5.0", [*UNITS, "leat-grpc"], "3"),
+            "19685c2d": ("0.6.0", [*UNITS, "leat-grpc"], "3")}
 PAUSE_SECONDS = 0.5  # between writes; Ansible needs the cores
 
 
@@ -168,7 +169,7 @@ def upgrade_release(release, cluster):
         hosts[0].shell("leat log create audited")
         log = json.loads(hosts[0].shell("leat log info audited --json").stdout)["log"]
         load, gateway_load = Load(hosts, [log], rate=25), GatewayLoad(hosts, has_kafka)
-        has_service = release in (FORMAT_1, PREVIOUS)
+        has_service = release == FORMAT_1 or "leat-grpc" in units
         gateways = [books.hosts[host.name]["leat_grpc_listen"] for host in hosts if "leat-grpc" in units]
         service = has_service and ServiceLoad(hosts, compile_tally(old_source, old_dist, f"{cluster.dir}/old"),
                                               gateways)
