@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The scenarios of replicated services for one language (TAP). Usage: test_services.py LANGUAGE short|slow [WORD...]"""
 import contextlib
-import functools
 import os
 import re
 import shutil
@@ -14,7 +13,7 @@ from pathlib import Path
 import bookmarks
 import many_sessions
 import runs
-from binding import LANGUAGES, ROOT, RUNTIMES, built, cached, check, dev, lack, library_environment, run
+from binding import LANGUAGES, ROOT, RUNTIMES, built, check, dev, lack, library_environment, run
 from binding import running_cluster, same, tap
 
 sys.path.insert(0, str(ROOT / "tests/apps/service"))
@@ -359,19 +358,10 @@ SLOW = [calls_go_on_through_kills, a_caller_hears_of_its_connection_and_its_end,
         languages_serve_together_until_one_reads_the_clock, the_scenarios_pass_with_an_installed_package]
 
 
-def with_libleat_jni(counting_library):
-    """Some compilers give the build's libleat-jni a DT_RPATH, which the loader searches before LD_LIBRARY_PATH.
-    It then loads the libleat-service of its own folder, so a copy of it must stand beside the counting library."""
-    files = [counting_library() / runs.LIBRARY.name, runs.LIBRARY.with_name("libleat-jni.so.0")]
-    return cached("server-calls-jni", files, lambda out: [shutil.copy(file, out) for file in files])
-
-
 def main():
     if len(sys.argv) < 3 or sys.argv[2] not in ("short", "slow"):
         sys.exit(__doc__)
     language, part, *chosen = sys.argv[1:]
-    if language in RUNTIMES:
-        runs.counting_library = functools.partial(with_libleat_jni, runs.counting_library)
     short = SHORT + [*runs.SCENARIOS, bookmarks.events_are_resumed_at_bookmarks,
                      failed_queries_are_logged_at_a_limited_rate,
                      many_sessions.one_handle_carries_many_sessions, its_own_tests_pass] * (language != "c")
