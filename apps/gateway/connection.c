@@ -88,9 +88,9 @@ void gateway_review(struct gateway_connection *connection)
 static void session_end(struct gateway_connection *connection)
 {
     void *session = connection->session;
+    login_forget(connection);
     if (!session)
         return;
-    login_forget(connection);
     connection->session = NULL;
     gateway_counters.connections--;
     gateway_program->closed(session);
@@ -426,6 +426,7 @@ static void connection_greet(struct gateway_connection *connection)
             gateway_write(connection, gateway_program->busy, gateway_program->busy_bytes);
         connection->is_at_eof = handle_count > gateway_settings.connections_max + REFUSALS_MAX;
     } else if (!is_tls || tls_open(connection)) {
+        login_greet(connection);
         connection->session = gateway_program->opened(connection);
     }
     gateway_counters.connections += connection->session != NULL;

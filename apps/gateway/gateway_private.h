@@ -7,7 +7,7 @@
  *   options.c       the command line, and the socket from the node's configuration
  *   connection.c    accepting, buffers and back-pressure; tls.c: OpenSSL
  *   users.c         the table of users, replayed from a log; user_command.c changes it
- *   login.c         checking passwords
+ *   login.c         checking passwords; peer.c: who a local peer is, and whom the node admits
  *   logs.c          the copy of the catalogue, and grants
  *   health.c        probing the cluster
  *   metrics.c       the HTTP endpoint
@@ -15,6 +15,8 @@
  */
 #ifndef LEAT_GATEWAY_PRIVATE_H
 #define LEAT_GATEWAY_PRIVATE_H
+
+#include <sys/stat.h>
 
 #include "gateway.h"
 
@@ -24,10 +26,12 @@
 #define USERS_LOG           "gateway-users"
 #define USERS_MAX           1024u
 #define USER_HASH_BYTES     32u
+#define ADMITTED_MAX        16u /* as in the node's configuration */
 
 struct gateway_settings {
     const char *config, *socket, *listen, *dir, *metrics, *certificate, *key;
     uint64_t connections_max, timeout_ms, unhealthy_ms, snapshot_bytes, log_limit_bytes, uid;
+    uint32_t own_uid;
     bool allows_insecure;
     struct sockaddr_storage address, metrics_address;
     bool is_loopback;
@@ -74,7 +78,7 @@ struct gateway_connection {
     struct login *login; /* that is being checked */
     unsigned checks;     /* of gateway_identify, which are pending */
     unsigned refused_logins;
-    struct gateway_identity identity;
+    struct gateway_identity identity, anonymous;
 };
 
 /* One record of the users' log. */
@@ -98,6 +102,16 @@ struct user {
     bool has_digest;
     bool is_doubted;                 /* a password has missed the digest, and is not hashed yet */
     uint8_t digest[USER_HASH_BYTES]; /* a quick hash of the verified password; only in memory */
+};
+
+struct admitted_ids {
+    uint32_t count, ids[ADMITTED_MAX];
+};
+
+/* Who may attach to the node, besides root and its own user. */
+struct admitted {
+    uint64_t since_ns; /* when that node made its socket; 0: not known */
+    struct admitted_ids uids, gids;
 };
 
 /* options.c: returns -1 to go on, else the exit code. */
@@ -135,7 +149,14 @@ bool user_hash(const struct user_record *record, const void *password, size_t pa
 /* user_command.c */
 int user_command(struct leat_host *host);
 
+/* peer.c */
+int peer_uid(const uv_tcp_t *tcp, uint32_t *ret_uid); /* returns 0 or an errno */
+/* Blocks, but asks only a node that has restarted. Nobody is admitted while it does not tell. */
+void admitted_read(struct admitted *admitted, const struct stat *socket);
+bool admitted_has(const struct admitted *admitted, const struct gateway_identity *identity);
+
 /* login.c */
+void login_greet(struct gateway_connection *connection); /* finds gateway_anonymous */
 void login_forget(struct gateway_connection *connection);
 
 /* logs.c */
@@ -144,6 +165,7 @@ void logs_tick(void);
 void logs_release(void);
 int logs_ensure(const struct leat_log_entry *settings, struct leat_log_entry *ret_entry);
 bool logs_is_operator(uint32_t uid);
+bool logs_admit(const struct gateway_identity *identity); /* the node would let it attach */
 
 /* health.c */
 void health_start(void);

@@ -26,6 +26,7 @@
 #define REFUSALS_MAX 8u /* of a connection; each attempt renews its time for logging in */
 #define LOOKUPS_KEPT 256u
 #define PEER_BUCKETS 4096u
+#define WARNING_MS   60000u /* between two lines about anonymous peers */
 #define FORGIVE_MS   60000u /* after its last refusal, an address counts as any other */
 
 /* The addresses with one hash. */
@@ -44,6 +45,7 @@ struct login {
     char name[GATEWAY_NAME_BYTES];
     uint8_t password[LEAT_BOM_BYTES + GATEWAY_PASSWORD_BYTES + 2]; /* see login_hash_matches() */
     size_t password_bytes;
+    bool is_greeting; /* it only looks up the groups of a local peer */
     bool is_anonymous, is_accepted, is_scram, is_by_token;
     uint64_t doubted_version; /* of the user whose digest it has missed; 0: none */
     uint64_t proven_version;  /* of the user whose SCRAM proof was right; 0: none */
@@ -64,8 +66,14 @@ bool gateway_needs_login(void)
 
 bool gateway_identity_is_valid(const struct gateway_identity *identity)
 {
-    return identity->is_user ? users_at(identity->slot)->version == identity->version
-                             : !gateway_needs_login();
+    return identity->is_user
+               ? users_at(identity->slot)->version == identity->version
+               : identity->is_anonymous && !gateway_needs_login() && logs_admit(identity);
+}
+
+const struct gateway_identity *gateway_anonymous(const struct gateway_connection *connection)
+{
+    return &connection->anonymous;
 }
 
 bool gateway_is_logged_in(const struct gateway_connection *connection)
@@ -77,7 +85,7 @@ bool gateway_is_logged_in(const struct gateway_connection *connection)
 
 uint32_t gateway_identity_uid(const struct gateway_identity *identity)
 {
-    return identity->is_user ? identity->uid : geteuid();
+    return identity->is_user || identity->is_anonymous ? identity->uid : UINT32_MAX;
 }
 
 uint32_t gateway_uid(const struct gateway_connection *connection)
@@ -104,7 +112,7 @@ const char *gateway_user_next(uint32_t uid, uint32_t *cursor)
 
 void gateway_logout(struct gateway_connection *connection)
 {
-    connection->identity = (struct gateway_identity){0};
+    connection->identity = connection->anonymous;
 }
 
 void login_forget(struct gateway_connection *connection)
@@ -215,7 +223,10 @@ static void user_find(struct login *login)
 static void login_end(struct login *login, bool is_accepted)
 {
     struct gateway_connection *connection = login->connection;
-    is_accepted |= login->is_anonymous && !gateway_needs_login();
+    if (login->is_anonymous && connection) {
+        login->identity = connection->anonymous;
+        is_accepted = gateway_identity_is_valid(&login->identity);
+    }
     gateway_counters.failed_logins += !is_accepted;
     if (!is_accepted)
         *login->peer = (struct peer){peer_refusals(login->peer) + 1, uv_now(gateway_loop())};
@@ -327,12 +338,16 @@ static void lookup_run(uv_work_t *work)
 }
 
 static void lookup_start(void);
+static void greeting_end(struct login *login);
 
 static void lookup_end(uv_work_t *work, int status)
 {
     for (struct login *login = work->data, *next; login; login = next) {
         next = login->next;
-        login_end(login, status == 0 && gateway_identity_is_valid(&login->identity));
+        if (login->is_greeting)
+            greeting_end(login);
+        else
+            login_end(login, status == 0 && gateway_identity_is_valid(&login->identity));
     }
     work->data = NULL;
     lookup_start();
@@ -346,6 +361,60 @@ static void lookup_start(void)
     proven = NULL;
     proven_end = &proven;
     (void)uv_queue_work(gateway_loop(), &lookup, lookup_run, lookup_end);
+}
+
+/* ---- connections without a login ---- */
+
+static bool warning_is_due(uint64_t *due_ms)
+{
+    if (uv_now(gateway_loop()) < *due_ms)
+        return false;
+    *due_ms = uv_now(gateway_loop()) + WARNING_MS;
+    return true;
+}
+
+static void greeting_end(struct login *login)
+{
+    static uint64_t due_ms;
+    struct gateway_connection *connection = login->connection;
+    if (connection) {
+        connection->identity = connection->anonymous = login->identity;
+        connection->login = NULL;
+        connection_touch(connection);
+    }
+    if (!logs_admit(&login->identity) && warning_is_due(&due_ms))
+        gateway_say("refused a client of uid %u, which may not attach to the node: add it to the "
+                    "node's clients.uids, or give it a login with `%s user add NAME`",
+                    login->identity.uid, gateway_program->name);
+    login_free(login);
+}
+
+void login_greet(struct gateway_connection *connection)
+{
+    static uint64_t due_ms;
+    struct gateway_identity identity = {.is_anonymous = true, .uid = gateway_settings.own_uid};
+    if (gateway_needs_login())
+        return;
+    int error = gateway_settings.is_loopback ? peer_uid(&connection->tcp, &identity.uid) : 0;
+    if (error != 0) {
+        if (warning_is_due(&due_ms))
+            gateway_say("refused a client, because sock_diag does not tell its user: %s; keep the "
+                        "connection open until the reply, or use a login: `%s user add NAME`",
+                        strerror(error), gateway_program->name);
+        return;
+    }
+    if (identity.uid == gateway_settings.own_uid || logs_is_operator(identity.uid)) {
+        connection->identity = connection->anonymous = identity;
+        return;
+    }
+    struct login *login = malloc(sizeof(*login));
+    if (!login)
+        return;
+    *login = (struct login){
+        .connection = connection, .is_greeting = true, .is_accepted = true, .identity = identity};
+    connection->login = *proven_end = login;
+    proven_end = &login->next;
+    lookup_start();
 }
 
 /* ---- the beginning of a login ---- */

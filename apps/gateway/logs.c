@@ -20,6 +20,7 @@ struct catalogue {
     struct leat_log_grants *grants; /* read only if an entry may lack some */
     size_t count, grants_count;
     uint32_t node_uid;
+    struct admitted admitted;
     uint64_t version; /* 0: not known */
 };
 
@@ -66,6 +67,8 @@ static int catalogue_read(struct catalogue *catalogue)
     int rc = leat_logs_version(gateway_socket(), &version, NULL);
     if (rc == LEAT_OK && (version == 0 || version != catalogue->version))
         rc = entries_read(catalogue, max);
+    if (rc == LEAT_OK)
+        admitted_read(&catalogue->admitted, &status);
     catalogue->version = rc == LEAT_OK ? version : 0;
     if (catalogue->count > max)
         catalogue->count = max;
@@ -101,7 +104,8 @@ static void refresh_end(uv_work_t *request, int status)
     if (refresh_error == LEAT_OK) {
         struct catalogue former = current;
         gateway_counters.rights_changes += fresh.version == 0 || fresh.version != former.version ||
-                                           fresh.node_uid != former.node_uid;
+                                           fresh.node_uid != former.node_uid ||
+                                           fresh.admitted.since_ns != former.admitted.since_ns;
         current = fresh;
         fresh = former;
     }
@@ -159,6 +163,18 @@ bool logs_is_operator(uint32_t uid)
     return uid == 0 || uid == current.node_uid;
 }
 
+/* The node judges the gateway's own rights. */
+static bool has_own_rights(const struct gateway_identity *identity)
+{
+    return logs_is_operator(identity->uid) ||
+           (identity->is_anonymous && identity->uid == gateway_settings.own_uid);
+}
+
+bool logs_admit(const struct gateway_identity *identity)
+{
+    return has_own_rights(identity) || admitted_has(&current.admitted, identity);
+}
+
 static int log_compare(const void *log, const void *entry)
 {
     uint32_t left = *(const uint32_t *)log, right = ((const struct leat_log_entry *)entry)->log;
@@ -205,8 +221,8 @@ bool gateway_identity_may(const struct gateway_identity *identity, uint32_t log,
 {
     if (!gateway_identity_is_valid(identity))
         return false;
-    if (!identity->is_user || logs_is_operator(identity->uid))
-        return true; /* the node judges the gateway's own rights */
+    if (has_own_rights(identity))
+        return true;
     const struct leat_log_entry *entry =
         bsearch(&log, current.entries, current.count, sizeof(*entry), log_compare);
     if (!entry)

@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <yaml.h>
 
 #include "base/assert.h"
@@ -46,7 +47,7 @@ static const struct gateway_option common_options[] = {
      &gateway_settings.snapshot_bytes, 4096, 1ull << 50},
     {"log-limit", "BYTES  the size limit of each log that it creates for its state (none)", NULL,
      &gateway_settings.log_limit_bytes, 32u << 20, 1ull << 50},
-    {"uid", "UID  user add: whose grants the user has (unchanged; for a new user, your own)", NULL,
+    {"uid", "UID  user add: whose grants the user has (unchanged; at first an unused one)", NULL,
      &gateway_settings.uid, 0, UINT32_MAX - 1},
     {0},
 };
@@ -212,6 +213,7 @@ static bool settings_complete(struct gateway_settings *settings)
         (settings->metrics &&
          !address_parse("--metrics", settings->metrics, &settings->metrics_address)))
         return false;
+    settings->own_uid = geteuid();
     settings->is_loopback = is_loopback(&settings->address);
     if (settings->word_count > 0)
         return true;

@@ -3,6 +3,7 @@
  * The `user` commands. A password comes from stdin, never from an argument.
  */
 #include <openssl/rand.h>
+#include <pwd.h>
 #include <string.h>
 #include <termios.h>
 #include <unistd.h>
@@ -11,6 +12,9 @@
 #include "gateway_private.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.@"
+/* Linux distributions and systemd give accounts and containers no uid of this range. */
+#define FRESH_UID_FIRST 2000000000u
+#define FRESH_UID_COUNT 100000000u
 
 /* The first line of stdin. A longer one than `capacity` is cut, and so is too long a password. */
 static size_t line_read(char *password, size_t capacity)
@@ -59,6 +63,20 @@ static bool verifier_fill(struct user_record *record)
     return is_filled;
 }
 
+/* By chance, because a removed user's uid keeps its grants, and another host may be adding one. */
+static int uid_draw(uint32_t *ret_uid)
+{
+    uint32_t uid, cursor;
+    do {
+        if (RAND_bytes((uint8_t *)&uid, sizeof(uid)) != 1)
+            return LEAT_ESYSTEM;
+        uid = FRESH_UID_FIRST + uid % FRESH_UID_COUNT;
+        cursor = 0;
+    } while (gateway_user_next(uid, &cursor) || getpwuid(uid));
+    *ret_uid = uid;
+    return LEAT_OK;
+}
+
 /* Without --uid, an existing user keeps its uid. The table is read again, because it may have
  * changed during the wait for the password. A user that was removed meanwhile does not return. */
 static int uid_fill(struct leat_host *host, struct user_record *record)
@@ -70,8 +88,11 @@ static int uid_fill(struct leat_host *host, struct user_record *record)
     bool has_existed = users_find(record->name, &slot) != NULL;
     int rc = users_refresh(host);
     const struct user *user = users_find(record->name, &slot);
-    record->uid = user ? user->record.uid : geteuid();
-    return rc == LEAT_OK && has_existed && !user ? LEAT_ENOTFOUND : rc;
+    if (user)
+        record->uid = user->record.uid;
+    if (rc != LEAT_OK || user)
+        return rc;
+    return has_existed ? LEAT_ENOTFOUND : uid_draw(&record->uid);
 }
 
 static int user_list(void)
@@ -111,12 +132,18 @@ int user_command(struct leat_host *host)
     if (record.kind == USER_SET && !verifier_fill(&record))
         return GATEWAY_EXIT_USAGE;
     int rc = record.kind == USER_SET ? uid_fill(host, &record) : LEAT_OK;
+    uint32_t slot;
+    bool is_drawn = gateway_settings.uid == UINT32_MAX && !users_find(name, &slot);
     if (rc == LEAT_OK)
         rc = users_change(host, &record);
     if (rc == LEAT_EQUOTA)
         gateway_say("cannot add user %s: the limit is %u users", name, USERS_MAX);
     else if (rc != LEAT_OK)
         gateway_say("cannot %s user %s: %s", verb, name, leat_error_text(rc));
+    else if (is_drawn)
+        gateway_say("user %s has the new uid %u and no grants; give it some, as in `leat log allow "
+                    "LOG user:%u:append`",
+                    name, record.uid, record.uid);
     else if (users_count() == 0)
         gateway_say("warning: no user is left, so nobody can log in; run `%s user add NAME` or `%s "
                     "user allow-anonymous`",

@@ -83,7 +83,7 @@ bool logins_are_valid(const struct client *client)
         if (gateway_identity_is_valid(&presence->identity))
             return true;
     }
-    return !gateway_needs_login();
+    return gateway_identity_is_valid(gateway_anonymous(client->connection));
 }
 
 /* ---- the cache and the checks. Each list holds a reference ---- */
@@ -232,7 +232,9 @@ struct login *login_take(struct client *client, const struct credentials *given,
     *login = (struct login){.client = client, .references = 1, .credentials = *given};
     if (given->length > 0)
         check_begin(login, token);
-    else if (gateway_needs_login())
+    else if (gateway_identity_is_valid(gateway_anonymous(client->connection)))
+        login->identity = *gateway_anonymous(client->connection);
+    else
         login_refuse(login, LEAT_EPERM, "the gateway needs a user and a password");
     return login;
 }
@@ -261,7 +263,8 @@ bool login_find(struct stream *stream)
     struct client *client = stream->client;
     struct head *head = &stream->head;
     if (head->credentials.length == 0) {
-        if (gateway_needs_login())
+        stream->identity = *gateway_anonymous(client->connection);
+        if (!gateway_identity_is_valid(&stream->identity))
             stream_fail(
                 stream, STATUS_UNAUTHENTICATED, LEAT_EPERM,
                 "log in with the metadata authorization: Basic, and NAME:PASSWORD in base64");

@@ -99,7 +99,8 @@ static bool has_place(const struct target *target, const struct gateway_identity
     unsigned copies = 0;
     DL_FOREACH (sessions, session) {
         copies += session->id == resumed && session->target == target &&
-                  session->identity.version == identity->version;
+                  session->identity.version == identity->version &&
+                  session->identity.uid == identity->uid;
     }
     return copies > 0 && copies <= COPIES_MAX;
 }

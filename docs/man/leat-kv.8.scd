@@ -26,8 +26,9 @@ Sentinel's commands, so that clients find a healthy one. /usr/share/doc/leat/ref
 commands and limits.
 
 *user add* creates or changes a user of all gateways, and reads the password from stdin. The user
-has the grants of _UID_. Without *--uid*, an existing user keeps its uid, and a new one gets the
-caller's. Once a user exists, every client must log in.
+has the grants of _UID_. Without *--uid*, an existing user keeps its uid, and a new one gets an
+unused one, which has no grants. Once a user exists, every client must log in. Until then, a client on
+loopback has the rights that the node gives its uid.
 After the last user is removed, nobody can log in until *user add* or *user allow-anonymous* runs.
 
 # OPTIONS

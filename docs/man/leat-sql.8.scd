@@ -25,8 +25,9 @@ SQLite executes the statements. A MySQL construct that cannot be translated is a
 /usr/share/doc/leat/reference/sql-dialect.md lists the supported SQL, the differences from MySQL and the limits.
 
 *user add* creates or changes a user of all gateways, and reads the password from stdin. The user
-has the grants of _UID_. Without *--uid*, an existing user keeps its uid, and a new one gets the
-caller's. Once a user exists, every client must log in.
+has the grants of _UID_. Without *--uid*, an existing user keeps its uid, and a new one gets an
+unused one, which has no grants. Once a user exists, every client must log in. Until then, a client on
+loopback has the rights that the node gives its uid.
 
 # OPTIONS
 

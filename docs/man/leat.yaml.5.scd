@@ -141,7 +141,7 @@ tokens.
 	link gets new keys, 10m by default.
 
 *clients*
-	*uids*, *gids*: who may attach, besides root and the node's user. *leat log allow* grants access to logs.
+	*uids*, *gids*: who may attach, besides root and the node's user. A gateway without logins serves the same users, whom *leat status --json* lists in *admitted*. *leat log allow* grants access to logs.
 
 # SEE ALSO
 

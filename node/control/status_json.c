@@ -387,6 +387,18 @@ static void status_memory_json(cJSON *root, const struct node_status *status)
     add(object, "allocated_bytes", status->memory.allocated_bytes);
 }
 
+/* A gateway admits the same local users. */
+static void status_admitted_json(cJSON *root, const struct leat_config *config)
+{
+    cJSON *object = cJSON_AddObjectToObject(root, "admitted");
+    cJSON *uids = cJSON_AddArrayToObject(object, "uids");
+    cJSON *gids = cJSON_AddArrayToObject(object, "gids");
+    for (uint32_t i = 0; i < config->client.uid_count; i++)
+        cJSON_AddItemToArray(uids, cJSON_CreateNumber(config->client.uids[i]));
+    for (uint32_t i = 0; i < config->client.gid_count; i++)
+        cJSON_AddItemToArray(gids, cJSON_CreateNumber(config->client.gids[i]));
+}
+
 static void status_led_json(cJSON *root, const struct node_status *status)
 {
     cJSON *logs = cJSON_AddArrayToObject(root, "led_elsewhere");
@@ -445,6 +457,7 @@ char *node_status_json(struct node_status *status)
         status_led_json(root, status);
     status_peers_json(root, status);
     status_memory_json(root, status);
+    status_admitted_json(root, status->config);
     status_sum(status, &sum);
     status_encryption_json(root, status, sum.unsent_without_key);
     status_counters_json(root, &sum);

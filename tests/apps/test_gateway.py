@@ -89,7 +89,7 @@ def test_users(cluster):
     gateways[0].user("add", "ann", "--uid", "54321", password="secret zero")
     gateways[2].user("add", "ann", password="secret one")  # she keeps her uid
     wait_for(lambda: code_of(anonymous("GET", "k")) == "NOAUTH", "anonymous access to end")
-    gateways[0].user("add", "default", password="secret two")
+    gateways[0].user("add", "default", "--uid", str(os.geteuid()), password="secret two")
     refused(1, "remove all users first", "--config", cluster.nodes[0].config, "user", "allow-anonymous")
     expect(gateways[1].user("list"), f"ann 54321\ndefault {os.geteuid()}\n")
     stored = subprocess.run([LEAT, "tail", "gateway-users", "--from", "0", "--socket", cluster.nodes[0].socket],

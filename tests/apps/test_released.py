@@ -31,7 +31,10 @@ JOBS = {
 }
 # Its assertions of a refusal or a wrong result that was corrected since. Only these are replaced, so the rest of their
 # subtests runs. Each row has the reason, the file, the old text and the new one.
-CORRECTED: list[tuple[str, str, str, str]] = []
+CORRECTED: list[tuple[str, str, str, str]] = [
+    ("a new login has no rights", "test_gateway.py", '"add", "default", ',
+     '"add", "default", "--uid", str(os.geteuid()), '),
+]
 
 
 def unpack(folder: Path) -> None:

@@ -76,7 +76,7 @@ def write_sql(node, sql):
     for statement in ("BEGIN", "UPDATE people SET balance = balance + 3.5 WHERE id = 1",
                       "INSERT INTO people (name) VALUES ('cy')", "DELETE FROM people WHERE name = 'bo'", "COMMIT"):
         rows(connection, statement)
-    sql.user("add", USER, password=PASSWORD)  # of both gateways
+    sql.user("add", USER, "--uid", "0", password=PASSWORD)  # of both gateways
 
 
 def write_counter(node, counter):

@@ -175,20 +175,25 @@ const char *gateway_peer(const struct gateway_connection *connection);       /* 
 /* True once a user was added, or if the listening address forbids anonymous connections. */
 bool gateway_needs_login(void);
 /* Checks a password on another thread, and pauses the connection meanwhile. Without
- * gateway_needs_login every name is accepted, as anonymous. `done` is not called if the connection
- * closes first. A connection that needs a login and has none after --timeout-ms is closed. */
+ * gateway_needs_login the name is ignored, and gateway_anonymous decides. `done` is not called if
+ * the connection closes first. One that is not logged in after --timeout-ms is closed. */
 void gateway_login(struct gateway_connection *connection, const char *name, const void *password,
                    size_t password_bytes, void (*done)(void *session, bool accepted));
 
-/* Whom a login has proven. All zeros is anonymous. */
+/* Whom a login has proven, or the kernel has named. All zeros is nobody. */
 struct gateway_identity {
     bool is_user;
+    bool is_anonymous; /* it counts only without gateway_needs_login */
     uint32_t slot;
     uint64_t version;
     uint32_t uid;
     int group_count;
     gid_t groups[GATEWAY_GROUPS_MAX];
 };
+
+/* Who the connection is without a login: on loopback the owner of its peer's socket, and with
+ * --allow-insecure beyond loopback the gateway's own user. It is known before the first input. */
+const struct gateway_identity *gateway_anonymous(const struct gateway_connection *connection);
 
 /* For a new session of a user whose identity is valid. False: OpenSSL has failed. */
 bool gateway_token_draw(const struct gateway_identity *identity, struct gateway_token *ret_token);
@@ -232,9 +237,10 @@ void gateway_scram_login(struct gateway_connection *connection, const char *name
                          void (*done)(void *session, bool accepted));
 
 void gateway_logout(struct gateway_connection *connection);
-/* False before a needed login, and after the user was removed or changed. */
+/* False before a needed login, after the user was removed or changed, and for an anonymous peer
+ * whom the node would not let attach. */
 bool gateway_is_logged_in(const struct gateway_connection *connection);
-/* The uid of the user. An anonymous connection has the gateway's own. */
+/* The uid of the user, or of gateway_anonymous. Nobody has UINT32_MAX. */
 uint32_t gateway_uid(const struct gateway_connection *connection);
 /* The name of the user, or NULL. */
 const char *gateway_user_name(const struct gateway_connection *connection);

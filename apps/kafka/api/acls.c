@@ -28,7 +28,7 @@ struct search {
 static enum kafka_error access_check(struct request *request, bool changes, const char **message)
 {
     if (!gateway_needs_login()) {
-        *message = "the gateways have no users, so every client may do everything";
+        *message = "the gateways have no users, and ACLs name users";
         return KAFKA_SECURITY_DISABLED;
     }
     if (!request_barrier(request) || !request_sync(request))

@@ -69,7 +69,7 @@ class Migration:
             "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
             "listener.name.sasl_plaintext.plain.sasl.jaas.config": JAAS + ' user_mirror="secret";'})
         self.new: Brokers = leat(cluster, "--auto-create", "no")
-        self.new.gateways[0].user("add", "mirror", password="secret")
+        self.new.gateways[0].user("add", "mirror", "--uid", "0", password="secret")
         self.new.gateways[0].user("add", "billing", "--uid", "7001", password="secret")
         self.address, self.admin = f"127.0.0.1:{port}", admin.AdminClient(login(self.new.address))
 

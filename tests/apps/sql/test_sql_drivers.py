@@ -19,7 +19,7 @@ def open_then_secured(cluster):
     gateway, = start_gateways(cluster, "sql")
     new_database(gateway)
     yield gateway, ""
-    gateway.user("add", "root", password="secret")
+    gateway.user("add", "root", "--uid", "0", password="secret")
     gateway.stop()
     cert, key = certificate(cluster)
     yield Gateway(cluster.nodes[0], "sql", "--tls-cert", cert, "--tls-key", key).start(), "secret"

@@ -41,6 +41,7 @@ leat_grpc_options: ""
 # An address beyond loopback needs the next three. The files are on the controller.
 leat_gateway_tls_cert: ""
 leat_gateway_tls_key: ""
+# A user has the grants of its uid. Without a uid it gets an unused one, which has none.
 leat_gateway_users: []  # of {name, password, uid}; missing users are added, others are not changed
 
 # For a standby site, whose hosts are the group leat_standby. Followers connect to a host's leat_standby_address.
