@@ -32,7 +32,7 @@ struct gateway_settings {
     const char *config, *socket, *listen, *dir, *metrics, *certificate, *key;
     uint64_t connections_max, timeout_ms, unhealthy_ms, snapshot_bytes, log_limit_bytes, uid;
     uint32_t own_uid;
-    bool allows_insecure;
+    bool allows_insecure, has_timeout;
     struct sockaddr_storage address, metrics_address;
     bool is_loopback;
     const char *words[3]; /* the arguments that are no options */

@@ -14,16 +14,14 @@
 #include "gateway_private.h"
 #include "leat/admin.h"
 
-#define GO_ON (-1)
+#define GO_ON      (-1)
+#define TIMEOUT_MS 10000u
 
 #define HELP_COLUMN 26
 #define OPTIONS_MAX 48
 
-struct gateway_settings gateway_settings = {.connections_max = 1024,
-                                            .timeout_ms = 10000,
-                                            .unhealthy_ms = 2000,
-                                            .snapshot_bytes = 64u << 20,
-                                            .uid = UINT32_MAX};
+struct gateway_settings gateway_settings = {
+    .connections_max = 1024, .unhealthy_ms = 2000, .snapshot_bytes = 64u << 20, .uid = UINT32_MAX};
 
 static const struct gateway_option common_options[] = {
     {"config", "FILE  the local node's configuration", .text = &gateway_settings.config},
@@ -39,8 +37,8 @@ static const struct gateway_option common_options[] = {
      .text = &gateway_settings.metrics},
     {"max-connections", "COUNT  the most clients at a time (1024)", NULL,
      &gateway_settings.connections_max, 1, 1000000},
-    {"timeout-ms", "MS  how long a request waits for the cluster (10000)", NULL,
-     &gateway_settings.timeout_ms, 100, 3600000},
+    {"timeout-ms", "MS  how long a request waits for the cluster (10000; leat-kv's writes 2500)",
+     NULL, &gateway_settings.timeout_ms, 100, 3600000},
     {"unhealthy-ms", "MS  report unhealthy after this long without the cluster (2000)", NULL,
      &gateway_settings.unhealthy_ms, GATEWAY_TICK_MS, 3600000},
     {"snapshot-bytes", "BYTES  the least log growth between snapshots (64MiB)", NULL,
@@ -213,6 +211,8 @@ static bool settings_complete(struct gateway_settings *settings)
         (settings->metrics &&
          !address_parse("--metrics", settings->metrics, &settings->metrics_address)))
         return false;
+    settings->has_timeout = settings->timeout_ms != 0;
+    settings->timeout_ms = gateway_timeout_ms(TIMEOUT_MS);
     settings->own_uid = geteuid();
     settings->is_loopback = is_loopback(&settings->address);
     if (settings->word_count > 0)
@@ -280,6 +280,11 @@ struct leat_service_options gateway_service_options(uint32_t log)
     return (struct leat_service_options){.log = log,
                                          .timeout_ns = gateway_settings.timeout_ms * 1000000u,
                                          .snapshot_bytes = gateway_settings.snapshot_bytes};
+}
+
+uint64_t gateway_timeout_ms(uint64_t default_ms)
+{
+    return gateway_settings.has_timeout ? gateway_settings.timeout_ms : default_ms;
 }
 
 bool gateway_requires_tls(void)

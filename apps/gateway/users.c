@@ -12,11 +12,10 @@
 
 #include "gateway_private.h"
 
-#define USERS_LIMIT_BYTES (16u << 20)
-#define USERS_SEGMENT_BYTES                                                                        \
-    (2u << 20) /* releases before 0.4 chose 1 MiB, which tells their logs apart */
-#define USERS_OPEN_TRIES 6
-#define WAITING          1
+#define USERS_LIMIT_BYTES   (16u << 20)
+#define USERS_SEGMENT_BYTES (2u << 20)
+#define USERS_OPEN_TRIES    6
+#define WAITING             1
 
 struct change {
     void (*done)(void *user, int error);
@@ -28,8 +27,7 @@ static unsigned count;
 static bool is_required;
 static uint8_t secret[GATEWAY_SIGNATURE_BYTES]; /* a digest of all records, with their salts */
 static struct leat_service *service;
-static uint32_t log_id;
-static enum gateway_peers peers;
+static bool is_announced;
 
 unsigned users_count(void)
 {
@@ -125,8 +123,7 @@ static int users_apply(void *context, const struct leat_command *command)
         return LEAT_EVERSION;
     memcpy(&record, command->data, sizeof(record));
     if (record.kind == USER_ANNOUNCE || record.kind == USER_ANNOUNCE_06) {
-        if (peers != PEERS_ANNOUNCED_06)
-            peers = record.kind == USER_ANNOUNCE ? PEERS_ANNOUNCED : PEERS_ANNOUNCED_06;
+        is_announced |= record.kind == USER_ANNOUNCE_06;
         change_end(context, command->user, LEAT_OK);
         return LEAT_OK;
     }
@@ -181,21 +178,15 @@ int gateway_users_read(void (*done)(void *user, int error), void *user)
     return leat_service_read(service, done, user);
 }
 
-enum gateway_peers gateway_peers(void)
+bool gateway_is_announced(void)
 {
-    return peers;
+    return is_announced;
 }
 
-int gateway_announce(enum gateway_peers announced, void (*done)(void *user, int error), void *user)
+int gateway_announce(void (*done)(void *user, int error), void *user)
 {
-    const struct user_record record = {.kind = announced == PEERS_ANNOUNCED ? USER_ANNOUNCE
-                                                                            : USER_ANNOUNCE_06};
-    return change_begin(&record, (struct change){done, user});
-}
-
-bool gateway_may_announce(const struct gateway_connection *connection)
-{
-    return gateway_may(connection, log_id, LEAT_MAY_ADMIN);
+    return change_begin(&(struct user_record){.kind = USER_ANNOUNCE_06},
+                        (struct change){done, user});
 }
 
 int users_change(struct leat_host *host, const struct user_record *record)
@@ -234,9 +225,6 @@ int users_open(struct leat_host *host)
                     log.owner_uid);
         return LEAT_EPERM;
     }
-    log_id = log.log;
-    bool may_append = log.owner_uid == geteuid() || logs_is_operator(geteuid());
-    peers = may_append && log.segment_bytes == USERS_SEGMENT_BYTES ? PEERS_NEW : PEERS_ANY;
     rc = gateway_service_open(host, log.name,
                               &(struct leat_service_options){.log = log.log, .machine = &machine},
                               &service);

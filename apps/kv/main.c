@@ -7,7 +7,8 @@
 
 #include "server/kv.h"
 
-#define TICK_MS      20u /* between two records that only advance the time */
+#define TICK_MS      20u   /* between two records that only advance the time */
+#define WRITE_MS     2500u /* go-redis sends a command again after 3 or 5 s, and redis-py after 5 s */
 #define OUTPUT_BYTES (64u << 20)
 #define AHEAD_BYTES  (256u << 20)
 
@@ -27,9 +28,6 @@ static void on_caught_up(void *user, int error)
     int rc = LEAT_OK;
     (void)user;
     leat_service_info(kv.service, &info);
-    if (error == LEAT_OK && kv.store->head.version < 2 && kv.store->head.revision > 0)
-        gateway_say("the keyspace has version 1, without scripts, hashes and more; once all its "
-                    "gateways are upgraded, send LEAT.UPGRADE");
     if (error == LEAT_OK && info.skipped > 0 && kv.store->head.revision == 0 &&
         kv.store->head.version < 2) {
         gateway_fail(
@@ -38,6 +36,12 @@ static void on_caught_up(void *user, int error)
         leat_service_cancel(kv.service);
     } else if (error == LEAT_EDEADLINE) {
         rc = leat_service_read(kv.service, on_caught_up, NULL);
+    } else if (error == LEAT_OK && budget_bytes != 0 && budget_bytes < kv.store->used_bytes &&
+               budget_bytes != kv.store->head.budget_bytes &&
+               kv.store->more.policy == POLICY_OLDEST) {
+        gateway_fail("--max-memory is below the keys' %" PRIu64 " bytes, and would evict some "
+                     "although no policy was chosen: start without it, and use CONFIG SET",
+                     kv.store->used_bytes);
     } else if (error == LEAT_OK && budget_bytes != 0 &&
                budget_bytes != kv.store->head.budget_bytes) {
         (void)snprintf(digits, sizeof(digits), "%" PRIu64, budget_bytes);
@@ -183,14 +187,23 @@ static int kv_start(void)
     leat_service_info(kv.service, &info);
     kv.command_bytes = info.command_bytes;
     kv.timeout_ms = options.timeout_ns / 1000000;
+    kv.write_ms = gateway_timeout_ms(WRITE_MS);
     gateway_probe(kv.service);
     kv.started_ms = uv_now(gateway_loop());
     return LEAT_OK;
 }
 
+static bool kv_finish(void)
+{
+    kv.is_stopping = true;
+    executor_stop();
+    if (kv.store->error != LEAT_OK || !gateway_is_healthy())
+        batches_give_up();
+    return !batches_are_awaited();
+}
+
 static void kv_stop(void)
 {
-    executor_stop();
     reads_run(); /* their sessions are closed, and only wait to be freed */
     roster_leave();
     batch_flush();
@@ -279,13 +292,14 @@ int main(int argc, char **argv)
         .memory_bytes = &client_bytes,
         .options_check = sentinel_options_check,
         .start = kv_start,
+        .finish = kv_finish,
         .stop = kv_stop,
         .flush = kv_flush,
         .metrics = kv_metrics,
         .health_changed = gate_health_changed,
         .opened = session_open,
         .input = requests_input,
-        .drained = reads_resume,
+        .drained = requests_drained,
         .is_working = requests_are_working,
         .held_bytes = requests_held_bytes,
         .closed = requests_close,

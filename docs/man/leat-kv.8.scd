@@ -102,13 +102,8 @@ After the last user is removed, nobody can log in until *user add* or *user allo
 	Returns the present revision.
 
 *LEAT.UPGRADE* [_version_]
-	Raises the keyspace to version 2, the default, 3 or 4, and returns its version. Version 2 stops
-	its gateways of release 0.2.0. Version 3 has sets, and stops every gateway of the cluster that
-	is older than 0.4, of any kind. Version 4 likewise stops those older than 0.6.
-
-*CONFIG SET leat-fork-guard* *yes*|*no*
-	With *yes*, tokens and revisions jump to the time in microseconds, at once and after each restore
-	or forced recovery, so that none is given twice. The default is *no*. It needs version 4.
+	Upgrades the keyspace, as its first write does, and returns its version. That stops every gateway
+	of the cluster that is older than 0.6, of any kind.
 
 # EXIT STATUS
 

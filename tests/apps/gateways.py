@@ -29,13 +29,14 @@ class Gateway:
         self.cluster.gateways = [*getattr(self.cluster, "gateways", []), self]
         self.dir = os.path.join(self.cluster.dir, f"{kind}{node.id}-{len(self.cluster.gateways)}")
         self.log = self.dir + ".log"
+        self.is_patient = True  # else it has its default --timeout-ms
         self.enter = []  # a command that runs the program
         self.process, self.port, self.began, self.has_metrics, self.metrics_port = None, None, 0, metrics, None
 
     def spawn(self):
         check(self.process is None, "the gateway runs already")
         arguments = [*self.enter, self.program, "--config", self.node.config, "--listen", "127.0.0.1:0",
-                     "--dir", self.dir, "--timeout-ms", str(int(10000 * PATIENCE))]
+                     "--dir", self.dir, *["--timeout-ms", str(int(10000 * PATIENCE))] * self.is_patient]
         if self.program == program(self.kind):  # a release may lack the option
             arguments += ["--unhealthy-ms", str(int(10000 * PATIENCE))]
         arguments += self.options

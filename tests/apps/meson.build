@@ -6,7 +6,7 @@ example_counter = executable('example_counter', '../../examples/counter.c', incl
 
 foreach name, suite : {'service': [], 'service_limit': [], 'gateway': [], 'kv': [], 'kv_backup': [], 'kv_features': [],
     'kv_clock': ['slow'], 'kv_failover': ['slow'], 'kv_history': ['slow'], 'kv_libraries': ['slow'],
-    'kv_limits': ['slow'], 'kv_oracle': ['slow'], 'kv_sets': [], 'kv_forks': []}
+    'kv_limits': ['slow'], 'kv_oracle': ['slow'], 'kv_sets': [], 'kv_forks': [], 'kv_retries': []}
   foreach stage : slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']
     test('apps ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
       depends: [apps_depends, leat_kv, example_counter] + {'kv_failover': [leat_sql], 'service_limit': [leat_sql, leat_kafka]}.get(name, []),

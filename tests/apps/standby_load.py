@@ -127,7 +127,6 @@ class Orders:
 
     def __init__(self, programs: Programs) -> None:
         self.programs, self.tokens = programs, list[int]()
-        equal([programs.kv("LEAT.UPGRADE", 4), programs.kv("CONFIG", "SET", "leat-fork-guard", "yes")], [4, "OK"])
         self.sql = new_database(programs.gateways["sql"], "CREATE TABLE stock (sold INT)",
                                 "INSERT INTO stock VALUES (0)",
                                 "CREATE TABLE orders (id INT PRIMARY KEY, token BIGINT, note TEXT)")

@@ -194,7 +194,7 @@ def test_limits(cluster):
     gateway, = start_gateways(cluster, "kv", "--max-connections", "3", "--max-memory", "8MiB", metrics=True)
     bad_requests(gateway.port)
     client, slow, third = (Client(gateway.port) for _ in range(3))
-    expect(third("CONFIG", "GET", "maxm*"), ["maxmemory", str(8 << 20), "maxmemory-policy", "oldest-write"])
+    expect(third("CONFIG", "GET", "maxm*"), ["maxmemory", str(8 << 20), "maxmemory-policy", "noeviction"])
     expect(Client(gateway.port).read(), "ERR max number of clients reached")
     check("limit is" in client("SET", "k", "x" * 1500000), "a large value was not refused")
     check("at most" in client("SET", "k" * 20000, 1), "a large key was not refused")

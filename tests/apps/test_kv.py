@@ -72,9 +72,12 @@ def eviction(first, second):
     first("FLUSHALL")
     expect(first("CONFIG", "SET", "maxmemory", "128kb"), "OK")
     token = first("LEAT.LOCK", "kept", 600000)
-    expect(first("SET", "classic", 1, "NX", "PX", 600000), "OK")
-    first.pipeline([("SET", f"e{i}", "x" * 1000) for i in range(400)])
-    expect(second("MGET", "e0", "e399", "classic"), [None, "x" * 1000, "1"])
+    fill = [("SET", f"e{i}", "x" * 1000, "EX", 9000) for i in range(400)]
+    expect([first("SET", "balance", 100), code_of(first.pipeline(fill)[-1])], ["OK", "OOM"])
+    expect([second("GET", "balance"), second.info("evicted_keys")], ["100", 0])
+    expect([code_of(first("CONFIG", "SET", "maxmemory-policy", name)) for name in ("oldest-write", "allkeys-lru")],
+           ["ERR", "OK"])
+    expect([set(first.pipeline(fill)), second("GET", "e399")], [{"OK"}, "x" * 1000])
     expect(second("LEAT.HOLDER", "kept")[0], token)
     check(second.info("used_memory") <= 128 << 10 and second.info("evicted_keys") > 250, second("INFO"))
     expect(first.dump(), second.dump())
@@ -83,7 +86,7 @@ def eviction(first, second):
     growth = [("SETRANGE", f"g{i}", (1 << 20) - 1, "x") for i in range(40)]
     count = first.pipeline([("MULTI",), *growth, ("DBSIZE",), ("EXEC",)])[-1][-1]
     check(count < 36, f"a transaction held {count} values of 1 MiB within a budget of 2 MiB")
-    expect(sorted(second("KEYS", "*")), ["classic", "g39"])
+    expect(sorted(second("KEYS", "*")), ["g39"])
     first("CONFIG", "SET", "maxmemory", "256mb")
 
 
@@ -118,11 +121,12 @@ def test_watch(cluster):
         seen += [event[1:] for event in events]
     thread.join()
     expect(seen, [["set", f"w/{i}", str(i)] for i in range(100)])
-    expect(writer("LEAT.WATCH", "w/", revision, "WAIT", 20), [200, []])
-    expect(code_of(writer("LEAT.WATCH", "w/", 201)), "ERR")
+    last = writer("LEAT.REVISION")
+    expect(writer("LEAT.WATCH", "w/", revision, "WAIT", 20), [last, []])
+    expect(code_of(writer("LEAT.WATCH", "w/", last + 1)), "ERR")
     writer.pipeline([("SET", "other", "x" * 1000)] * 100)
     expect(code_of(writer("LEAT.WATCH", "w/", revision)), "TRIMMED")
-    expect([event[3] for event in writer("LEAT.WATCH", "", 260)[1]], ["x" * 1000] * 40)
+    expect([event[3] for event in writer("LEAT.WATCH", "", last + 60)[1]], ["x" * 1000] * 40)
 
 
 def lock_command(gateway, *arguments, **options):

@@ -72,7 +72,7 @@ def test_master(cluster):
 
 
 def test_announce(cluster):
-    """The keyspace keeps version 1, as it does beside gateways of 0.2.0."""
+    """Sentinel is no write, so the keyspace keeps version 1."""
     cluster.start()
     one, two = (Gateway(node, "kv", "--announce", address, "--master-name", "cache").start()
                 for node, address in zip(cluster.nodes, ("one.invalid:7", "[2001:db8::2]:8")))

@@ -154,20 +154,7 @@ def eviction(first, second, third):
     check(replies == {"OK", "OOM"} and keys >= {*hot, "lasting", "k0.0"}, f"noeviction: {replies} {sorted(keys)}")
     expect([first("SET", "k0.0", "y" * 1000), code_of(first("CONFIG", "SET", "maxmemory-policy", "lru"))],
            ["OK", "ERR"])
-    expect(fill("oldest-write", "NX", "EX", 9000)[0], {"OK", "OOM"})
     first("CONFIG", "SET", "maxmemory", "256mb")
-
-
-def full_cache_keeps_script_locks(first, second, _):
-    """The first takes its lock as Redisson does, and the second as node's redlock does."""
-    takes = ["redis.call('hincrby', KEYS[1], 'me', 1) redis.call('pexpire', KEYS[1], 9e6)",
-             "redis.call('set', KEYS[1], 'me', 'px', 9e6)", "redis.call('setex', KEYS[1], 9000, 'me')",
-             "redis.call('setnx', KEYS[1], 'me') redis.call('getex', KEYS[1], 'ex', 9000)"]
-    first.pipeline([("FLUSHALL",), ("CONFIG", "SET", "maxmemory", "128kb", "maxmemory-policy", "oldest-write"),
-                    *(("EVAL", take, 1, f"lock{i}") for i, take in enumerate(takes)), ("HINCRBY", "lock0", "me", 1),
-                    ("SET", "cached", 1, "EX", 9000), ("EVAL", "redis.call('incr', 'cached')", 0),
-                    *(("SET", i, "x" * 1000) for i in range(300))])
-    expect([sorted(second("KEYS", "lock*")), second("GET", "cached")], [[f"lock{i}" for i in range(4)], None])
 
 
 def full_cache_stops_nothing_halfway(first, second, _):
@@ -175,7 +162,7 @@ def full_cache_stops_nothing_halfway(first, second, _):
 
     def transaction(*commands):
         return code_of(first.pipeline([("MULTI",), *commands, ("EXEC",)])[-1])
-    for policy, options in ("noeviction", ()), ("volatile-lru", ()), ("oldest-write", ("NX", "EX", 9000)):
+    for policy, options in ("noeviction", ()), ("volatile-lru", ()), ("volatile-ttl", ()):
         first.pipeline([("FLUSHALL",), ("CONFIG", "SET", "maxmemory", "128kb", "maxmemory-policy", policy),
                         ("SET", "stock", 100, *options)])
         expect(code_of(first.pipeline([("SET", i, value, *options) for i in range(30)])[-1]), "OOM")
@@ -275,7 +262,7 @@ def grants(gateway):
 def test_features(cluster):
     gateways = start_gateways(cluster, "kv", "--unhealthy-ms", "3600000", metrics=True)
     for part in (scripts, script_library, script_limits, hashes_and_databases, messages, scan, eviction,
-                 full_cache_keeps_script_locks, full_cache_stops_nothing_halfway, connections):
+                 full_cache_stops_nothing_halfway, connections):
         clients = [Client(gateway.port) for gateway in gateways]
         part(*clients)
         for client in clients:

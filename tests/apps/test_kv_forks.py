@@ -1,14 +1,15 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""HI5: a guarded keyspace repeats no token and no revision after a fork."""
+"""HI5: a keyspace repeats no token and no revision after a fork, also one of an earlier release."""
 import sys
 
-from gateways import Gateway, check, run_gateway_tests
+from gateways import PATIENCE, Gateway, check, run_gateway_tests
 from cluster import Cluster
 from members import create, run, settings
-from resp import Client, expect
+from resp import Client, code_of, expect
+from test_kv_features import UPGRADE, append, command
 
-GUARD = "CONFIG", "SET", "leat-fork-guard"
+SET, BUDGET = 1, 48  # their codes in the log
 
 
 def lock(client: Client, name: str) -> int:
@@ -20,10 +21,6 @@ def hi5_tokens_and_revisions_rise_across_a_restore(cluster: Cluster) -> None:
     create(node, "kv")
     gateway = Gateway(node, "kv").start()
     client = Client(gateway.port)
-    check(lock(client, "plain") < 100 and "LEAT.UPGRADE 4" in client(*GUARD, "yes"), "version 3 has no guard")
-    expect([client("LEAT.UPGRADE", 4), lock(client, "unguarded") < 100, client("CONFIG", "GET", "leat-*")],
-           [4, True, ["leat-fork-guard", "no"]])
-    expect([client(*GUARD, "perhaps").split()[0], client(*GUARD, "yes")], ["ERR", "OK"])
     first = lock(client, "first")
     gateway.stop()
     client = Client(gateway.start().port)
@@ -53,7 +50,7 @@ def hi5_a_read_sees_the_jump_before_any_write(cluster: Cluster) -> None:
     create(node, "kv")
     gateway = Gateway(node, "kv").start()
     client = Client(gateway.port)
-    expect([client("LEAT.UPGRADE", 4), client(*GUARD, "yes"), client("SET", "key", "kept")], [4, "OK", "OK"])
+    expect(client("SET", "key", "kept"), "OK")
     run(node, "backup", path)
     client("SET", "key", "lost")
     watched = client("LEAT.REVISION")
@@ -69,7 +66,41 @@ def hi5_a_read_sees_the_jump_before_any_write(cluster: Cluster) -> None:
         watched = revision
 
 
+def hi5_an_earlier_keyspace_is_upgraded_by_a_write(cluster: Cluster) -> None:
+    """Its log has evicted keys, and its backup has no guard."""
+    node, path = cluster.start(), f"{cluster.dir}/backup"
+    create(node, "kv")
+    gateway = Gateway(node, "kv").start()
+    append(gateway, "kv", 1, command(UPGRADE, b"3", bytes(16)) + command(BUDGET, b"65536") +
+           b"".join(command(SET, b"k%d" % number, bytes(20000)) for number in range(5)))
+    run(node, "backup", path)
+    tokens, watched = [0], []
+    for _ in range(2):
+        client = Client(gateway.port)
+        expect([sorted(client("KEYS", "*")), client("LEAT.REVISION"), client.info("leat_keyspace_version")],
+               [["k2", "k3", "k4"], 7, 3])
+        expect([code_of(client("SET", "k5", "x" * 20000)), client("DEL", "k2"), client("DBSIZE")], ["OOM", 1, 2])
+        tokens.append(lock(client, "l"))
+        check(tokens[-1] > tokens[-2], f"the tokens are {tokens}")
+        expect([event[1:3] for event in client("LEAT.WATCH", "", 7)[1]], [["del", "k2"]])
+        expect([code_of(client("LEAT.WATCH", "", lost)) for lost in (8, *watched)], ["TRIMMED"] * (1 + len(watched)))
+        watched.append(client("LEAT.REVISION"))
+        expect([code_of(client("CONFIG", "SET", "leat-fork-guard", word)) for word in ("yes", "no")], ["OK", "ERR"])
+        gateway.stop()
+        run(node, "log", "rm", "kv", "--yes")
+        run(node, "restore", path, "--log", "kv")
+        gateway.start()
+    small = Gateway(node, "kv", "--log", "chosen", "--max-memory", "1MiB").start()
+    append(small, "chosen", 1, command(UPGRADE, b"3", bytes(16)) + command(SET, b"k", bytes(100000)))
+    small.stop()
+    small.options[-1] = "64KiB"
+    expect(small.spawn().process.wait(60 * PATIENCE), 1)
+    small.process = None
+    check("no policy was chosen" in small.said(), small.said())
+
+
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([(test.__name__.replace("_", " "), test, settings(1) | {"feature_level": 7})
                                 for test in (hi5_tokens_and_revisions_rise_across_a_restore,
-                                             hi5_a_read_sees_the_jump_before_any_write)]))
+                                             hi5_a_read_sees_the_jump_before_any_write,
+                                             hi5_an_earlier_keyspace_is_upgraded_by_a_write)]))

@@ -46,7 +46,7 @@ def budget_counts_members(client):
     expect([code_of(client("SADD", "s", *range(500))), client("SCARD", "s")], ["OOM", 1000])
     client("CONFIG", "SET", "maxmemory", "64kb")
     expect([client("SREM", "s", 1000), client("EXPIRE", "s", 9000), client("RENAME", "s", "t")], [1, 1, "OK"])
-    client("CONFIG", "SET", "maxmemory-policy", "oldest-write")
+    client("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
     expect([event[1:] for event in client("LEAT.WATCH", "t", revision)[1]],
            [["sadd", "t", None], ["evicted", "t", None]])
     expect(client.info("used_memory"), 0)

@@ -34,6 +34,19 @@ JOBS = {
 CORRECTED: list[tuple[str, str, str, str]] = [
     ("a new login has no rights", "test_gateway.py", '"add", "default", ',
      '"add", "default", "--uid", str(os.geteuid()), '),
+    *(("leat-kv evicts only by a chosen policy", *row) for row in (
+        ("test_gateway.py", '"oldest-write"', '"noeviction"'),
+        ("test_kv.py", "expiry, eviction:", "expiry:"),
+        ("test_kv_features.py", 'fill("oldest-write", ', 'fill("noeviction", '),
+        ("test_kv_features.py", " full_cache_keeps_script_locks, ", " "),
+        ("test_kv_features.py", ', ("oldest-write", ("NX", "EX", 9000)):', ":"),
+        ("test_kv_sets.py", '"oldest-write"', '"allkeys-lru"'))),
+    *(("tokens and revisions always begin at the time", *row) for row in (
+        ("test_kv.py", '"WAIT", 20), [200, []])', '"WAIT", 20), [last := writer("LEAT.REVISION"), []])'),
+        ("test_kv.py", '"w/", 201)', '"w/", last + 1)'),
+        ("test_kv.py", '"", 260)', '"", last + 60)'),
+        ("test_kv_forks.py", '"plain") < 100 and "LEAT.UPGRADE 4" in client(*GUARD, "yes")', '"plain") > 10**15'),
+        ("test_kv_forks.py", '[4, True, ["leat-fork-guard", "no"]]', "[4, False, []]"))),
 ]
 
 

@@ -39,7 +39,6 @@ def main() -> None:
         leat(node, "log", "create", "kv", "--segment", "1MiB")
         gateway = Gateway(node, "kv").start()
         client = Client(gateway.port)
-        check((client("LEAT.UPGRADE", 4), client("CONFIG", "SET", "leat-fork-guard", "yes")) == (4, "OK"), "no guard")
         client.pipeline([("CONFIG", "SET", "maxmemory", "1200kb", "maxmemory-policy", "volatile-lfu"),
                          ("SCRIPT", "LOAD", SCRIPT), ("LEAT.LOCK", "held", YEAR_2100_MS)])
         write(client, "before")

@@ -64,7 +64,7 @@ def keyspace_opens(version, cluster):
     client = Client(Gateway(node, "kv").start().port)
     expect(keyspace_data.contents(client), manifest["contents"])
     expect([client("EVALSHA", keyspace_data.SCRIPT_NAME, 1, "hash", "n"), client.info("leat_restores")], [3, 1])
-    expect(client("CONFIG", "GET", "leat-fork-guard")[1], "yes" if version == 4 else "no")
+    check(client("LEAT.LOCK", "new", 1) > 10**15, "the keyspace has no guard")
 
 
 def format12_opens(cluster):

@@ -1,20 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
 """leat-kv's released gateways are upgraded one at a time. Both versions take seeded commands, and stay equal."""
 import sys
+from functools import partial
 
 from fixtures import HERE, leat
 from release_build import release_build
 
 sys.path.insert(0, str(HERE.parent / "apps"))
 from gateways import PATIENCE, Gateway, check, program, run_gateway_tests, wait_for  # noqa: E402
-from resp import Client, agreed_master, code_of, expect  # noqa: E402
+from resp import Client, agreed_master, expect  # noqa: E402
 from test_kv_oracle import Commands  # noqa: E402
 
-NEW_COMMANDS = [("EVAL", "return 1", 0), ("HSET", "hash", "f", 1), ("SELECT", 1), ("PUBLISH", "c", "m"),
-                ("SCRIPT", "LOAD", "return 1"), ("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")]
+# Scripts that take a lock, as Redisson and node's redlock do. The policy oldest-write keeps such keys.
+TAKES = ["redis.call('hincrby', KEYS[1], 'me', 1) redis.call('pexpire', KEYS[1], 9e6)",
+         "redis.call('set', KEYS[1], 'me', 'px', 9e6)", "redis.call('setex', KEYS[1], 9000, 'me')",
+         "redis.call('setnx', KEYS[1], 'me') redis.call('getex', KEYS[1], 'ex', 9000)"]
 
 
-def old_gateway(node, *options, release="5ebc2217"):
+def old_gateway(node, *options, release="19685c2d"):
     gateway = Gateway(node, "kv", *options)
     gateway.program = str(release_build(release, ["apps/kv/leat-kv"]) / "apps/kv/leat-kv")
     return gateway
@@ -28,8 +31,8 @@ def state_of(client):
             *map(client.info, ("used_memory", "evicted_keys", "expired_keys", "leat_locks"))]
 
 
-def load(generator, gateways):
-    """The budget is tight, so keys are evicted and writes are refused."""
+def load(generator, gateways, followers=()):
+    """The budget is tight, so keys are evicted or writes are refused."""
     clients, pick = [Client(gateway.port) for gateway in gateways], generator.pick
     for _ in range(150):
         key = f"k{generator.random.randrange(200)}"
@@ -37,6 +40,7 @@ def load(generator, gateways):
                     ("SET", key + "p", "z" * 900, *pick(["NX", "EX", 90000], ["PX", 1], [])),
                     ("LEAT.LOCK", key, pick(1, 1, 9000000)), ("INCRBYFLOAT", "zero", "-1e-20")]
         pick(*clients).pipeline(pick(commands, [("WATCH", key), ("MULTI",), *commands[-6:], ("EXEC",)]))
+    clients += [Client(gateway.port) for gateway in followers]
     wait_for(lambda: len({str(state_of(client)) for client in clients}) == 1, "all gateways to have the same state")
     check(clients[0].info("evicted_keys") > 0 and clients[0].info("expired_keys") > 0, clients[0]("INFO"))
 
@@ -58,48 +62,40 @@ def restart(gateway, to=None):
 def test_one_at_a_time(cluster):
     leat(cluster.start(), "log", "create", "kv", "--segment", "1MiB")
     gateways, generator = [old_gateway(node, "--max-memory", "64KiB").start() for node in cluster.nodes], Commands(1)
-    late = old_gateway(cluster.nodes[0])
-    load(generator, gateways)
+    late, follower = old_gateway(cluster.nodes[0]).start(), Gateway(cluster.nodes[1], "kv").start()
+    old = Client(late.port)
+    old.pipeline([("EVAL", take, 1, f"lock{number}") for number, take in enumerate(TAKES)])
+    load(generator, gateways, [follower])
+    evicted = old.info("evicted_keys")
     for count, gateway in enumerate(gateways, 1):
-        trim_at_snapshot_of(gateways[-1])
-        restart(gateway, to=program("kv"))
-        agreed_master(gateways[:count])
-        for reply in Client(gateway.port).pipeline(NEW_COMMANDS):
-            check("LEAT.UPGRADE" in reply, reply)
-        trim_at_snapshot_of(gateway)
-        restart(gateways[-1])
-        load(generator, gateways)
-    first, second = (Client(gateway.port) for gateway in gateways[:2])
-    before = state_of(first)
-    late.start()
-    expect([first("LEAT.UPGRADE"), first("LEAT.UPGRADE"), state_of(second)], [2, 2, before])
-    expect(second.pipeline([("CONFIG", "SET", "maxmemory", "1mb"), *NEW_COMMANDS[:4]]), ["OK", 1, 1, "OK", 0])
-    has_stopped(late)
-    trim_at_snapshot_of(gateways[0])
-    has_stopped(late.spawn())
-
-
-def test_version_3(cluster):
-    """A script may catch the error of a missing command, so both releases must give it the same one."""
-    leat(cluster.start(), "log", "create", "kv", "--segment", "1MiB")
-    gateways = [old_gateway(node, "--max-memory", "64KiB", release="2d2b54e3").start() for node in cluster.nodes]
-    late, generator = old_gateway(cluster.nodes[0], release="2d2b54e3").start(), Commands(2)
-    for gateway in gateways:
         trim_at_snapshot_of(late)
         restart(gateway, to=program("kv"))
-        client = Client(gateway.port)
-        check("LEAT.UPGRADE 3" in client("SADD", "set", 1), "a set was made beside an old gateway")
-        load(generator, [*gateways, late])
-        client("FLUSHALL")
-        client("EVAL", "redis.call('set', 'caught', redis.pcall('zadd', 'z', 1, 1).err)", 0)
-        expect(*(Client(each.port)("STRLEN", "caught") or each for each in (gateway, late)))
-    fresh = Client(Gateway(cluster.nodes[0], "kv", "--log", "fresh").start().port)
-    expect([fresh("INCR", "n"), fresh.info("leat_keyspace_version"), client("LEAT.UPGRADE")], [1, 2, 2])
-    before = state_of(Client(late.port))
-    expect([client("LEAT.UPGRADE", 3), state_of(client), Client(gateways[0].port)("SADD", "set", 1)], [3, before, 1])
-    has_stopped(late)
-    has_stopped(late.spawn())
-    load(generator, gateways)
+        agreed_master([*gateways[:count], follower])
+        trim_at_snapshot_of(gateway)
+        restart(late)
+        load(generator, [*gateways, late], [follower])
+    old = Client(late.port)
+    expect([old.info("evicted_keys"), old("CONFIG", "GET", "maxmemory-policy", "leat-fork-guard")],
+           [evicted, ["maxmemory-policy", "noeviction", "leat-fork-guard", "yes"]])
+
+
+def test_a_chosen_policy_stays(cluster):
+    node = cluster.start()
+    old, new = Client(old_gateway(node).start().port), Client(Gateway(node, "kv").start().port)
+    expect([old("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu"), new("INCR", "n"), old("INCR", "n")], ["OK", 1, 2])
+    expect(old("CONFIG", "SET", "leat-fork-guard", "no"), "OK")
+    expect([new("GET", "n"), new("INCR", "n"), old("GET", "n")], ["2", 3, "3"])
+    expect(old("CONFIG", "GET", "maxmemory-policy", "leat-fork-guard")[1::2], ["allkeys-lfu", "yes"])
+
+
+def test_older(release, cluster):
+    node = cluster.start()
+    old, new = old_gateway(node, "--max-memory", "64KiB", release=release).start(), Gateway(node, "kv").start()
+    load(Commands(2), [old], [new])
+    client = Client(new.port)
+    expect([client("FLUSHALL"), client("SADD", "set", 1), client("LEAT.UPGRADE")], ["OK", 1, 4])
+    has_stopped(old)
+    has_stopped(old.spawn())
 
 
 def has_stopped(gateway):
@@ -108,20 +104,9 @@ def has_stopped(gateway):
     gateway.process = None
 
 
-def test_unwritten(cluster):
-    """The gateway of the first write decides the version."""
-    cluster.start()
-    node = cluster.nodes[0]
-    old, new = old_gateway(node).start(), Gateway(node, "kv").start()
-    expect([Client(old.port)("INCR", "n"), Client(new.port)("INCR", "n"), Client(old.port)("INCR", "n")], [1, 2, 3])
-    expect(code_of(Client(new.port)("EVAL", "return 1", 0)), "ERR")
-    old, new = old_gateway(node, "--log", "fresh").start(), Gateway(node, "kv", "--log", "fresh").start()
-    expect(Client(new.port).pipeline([("INCR", "n"), ("EVAL", "return 1", 0)]), [1, 1])
-    has_stopped(old)
-
-
 sys.exit(run_gateway_tests([
-    ("gateways of 0.2.0 are upgraded one at a time, and then the keyspace", test_one_at_a_time, {}),
-    ("gateways of 2d2b54e3 are upgraded one at a time, and then the keyspace", test_version_3, {}),
-    ("a keyspace that was never written", test_unwritten, {"count": 1}),
+    ("gateways of 0.6.0 are upgraded one at a time", test_one_at_a_time, {}),
+    ("a policy that was chosen in 0.6.0 stays", test_a_chosen_policy_stays, {"count": 1}),
+    *((f"a gateway of {release} is followed, and stops at the first write", partial(test_older, release), {"count": 1})
+      for release in ("5ebc2217", "2d2b54e3")),
 ]))

@@ -111,6 +111,8 @@ const char *gateway_socket(void);     /* the node's; any thread */
 const char *gateway_dir(void);        /* any thread */
 /* Options for leat_service_open with --timeout-ms and --snapshot-bytes filled in. */
 struct leat_service_options gateway_service_options(uint32_t log);
+/* --timeout-ms if it was given, for a request that has a default of its own. */
+uint64_t gateway_timeout_ms(uint64_t default_ms);
 /* While the sum of the changes is positive, commands are applied at once even if nothing waits. */
 void gateway_follow(int change);
 /* The loop turns again without sleeping. */
@@ -253,14 +255,10 @@ const struct leat_grant *gateway_grants(const struct leat_log_entry *entry, unsi
 bool gateway_may(const struct gateway_connection *connection, uint32_t log, enum leat_may may);
 /* A barrier on the users' log, as leat_service_read. */
 int gateway_users_read(void (*done)(void *user, int error), void *user);
-/* Whether the cluster can have gateways older than 0.4. PEERS_NEW: its first gateway was none of
- * them. PEERS_ANNOUNCED: the users' log has a record at which they stop. PEERS_ANNOUNCED_06: it has
- * one at which all gateways older than 0.6 stop. */
-enum gateway_peers { PEERS_ANY, PEERS_NEW, PEERS_ANNOUNCED, PEERS_ANNOUNCED_06 };
-enum gateway_peers gateway_peers(void);
-/* Appends one of those two records, and calls `done` unless it returns an error. */
-int gateway_announce(enum gateway_peers announced, void (*done)(void *user, int error), void *user);
-bool gateway_may_announce(const struct gateway_connection *connection);
+/* Whether the users' log has the record at which all gateways older than 0.6 stop. */
+bool gateway_is_announced(void);
+/* Appends that record, and calls `done` unless it returns an error. */
+int gateway_announce(void (*done)(void *user, int error), void *user);
 /* Writes GATEWAY_SIGNATURE_BYTES that only the cluster's gateways can compute, once a user was
  * added. The key changes with every change of a user. */
 bool gateway_sign(const void *data, size_t length, uint8_t *ret_signature);

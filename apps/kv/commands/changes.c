@@ -49,7 +49,12 @@ static bool start_parse(struct call *call, uint64_t *ret_revision)
                     "TRIMMED this gateway keeps the changes after revision %" PRIu64
                     "; read the keys again",
                     history_floor());
-    return *ret_revision <= newest && *ret_revision >= history_floor();
+    else if (history_has_skipped(*ret_revision))
+        reply_error(call->reply, "TRIMMED revision %" PRId64 " was lost; read the keys again",
+                    revision);
+    else
+        return true;
+    return false;
 }
 
 static bool event_matches(const struct call *call, const struct event *event)

@@ -39,10 +39,9 @@ void run_configure(struct call *call)
     while (policy < POLICY_COUNT && !text_is(call->arguments[1], policy_names[policy]))
         policy++;
     if (policy == POLICY_COUNT) {
-        reply_error(call->reply,
-                    "ERR maxmemory-policy must be noeviction, oldest-write, allkeys-lru, "
-                    "allkeys-lfu, allkeys-random, volatile-lru, volatile-lfu, "
-                    "volatile-random or volatile-ttl");
+        reply_error(call->reply, "ERR maxmemory-policy must be noeviction, allkeys-lru, "
+                                 "allkeys-lfu, allkeys-random, volatile-lru, volatile-lfu, "
+                                 "volatile-random or volatile-ttl");
     } else if (call->arguments[0].length == 0 || budget_set(call, call->arguments[0])) {
         call->store->more.policy = policy;
         reply_status(call->reply, "OK");

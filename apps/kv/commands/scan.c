@@ -67,7 +67,7 @@ void run_scan(struct call *call)
         (cursor != 0 && (uint64_t)cursor >> 32 != mark)) {
         reply_error(call->reply,
                     "ERR invalid cursor: it is not from this keyspace, or from another "
-                    "gateway before LEAT.UPGRADE; begin again at 0");
+                    "gateway before the keyspace's upgrade; begin again at 0");
         return;
     }
     if (!call_scan_options(call, 1, &options))

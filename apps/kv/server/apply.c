@@ -48,11 +48,12 @@ static void later_version_check(void)
     on_users_read(NULL, LEAT_EDEADLINE);
 }
 
-/* HI5. A record that was written before a fork can be appended after it, and raises no token. */
+/* HI5. A record that was written before a fork can be appended after it, and raises no token. The
+ * fork may also have lost the guard. */
 static bool token_may_repeat(void)
 {
     uint64_t noted = present.batch->history;
-    return kv.store->forks.is_guarded && noted != 0 && noted != present.history;
+    return !kv.store->forks.is_guarded || (noted != 0 && noted != present.history);
 }
 
 static void record_apply(void)
@@ -73,13 +74,17 @@ static void record_apply(void)
                             .reply = session_reply(session),
                             .offset = present.offset,
                             .is_own = session != NULL};
-        uint64_t token = store->head.token;
+        uint64_t token = store->head.token, policy = store->more.policy;
         if (!record_run(&record, &call)) {
             kv.malformed_records += store->error == LEAT_OK;
             break;
         }
         if (call.code == CODE_ECHO)
             roster_observe(call.arguments[0]);
+        /* An operator's choice at another gateway has overtaken this one's batch_secure. */
+        if (done < count && members[done].kind == MEMBER_SILENT && members[done].session &&
+            policy != POLICY_OLDEST && policy != store->more.policy)
+            batch_set_policy(NULL, (enum policy)policy);
         if (session && store->head.token != token && token_may_repeat())
             reply_error(session_reply(session), "UNKNOWN the command ran while the node restarted, "
                                                 "so its lock's token is withheld");

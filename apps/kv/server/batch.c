@@ -4,7 +4,7 @@
  * a time, so that other sessions' commands pass between them.
  *
  * Batches are answered in the order of their appends, whatever the order of their outcomes. A batch
- * that a later one overtakes is answered as unknown, and freed when the service reports it.
+ * that is overdue or overtaken is answered as unknown, and freed when the service reports it.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -105,6 +105,11 @@ static bool member_add(struct session *session, enum member_kind kind, const str
         session->logged++;
         session->logged_bytes += member.bytes;
     }
+    if (session && kind == MEMBER_REPLY && session->has_write) {
+        uint64_t by_ms = session->silent_since_ms + kv.write_ms;
+        if (open_batch->answer_by_ms == 0 || by_ms < open_batch->answer_by_ms)
+            open_batch->answer_by_ms = by_ms;
+    }
     return true;
 }
 
@@ -113,14 +118,31 @@ void batch_add_silent(const struct order *order)
     (void)member_add(NULL, MEMBER_SILENT, order);
 }
 
-void batch_upgrade(struct session *session, enum member_kind kind, const char *version)
+void batch_upgrade(struct session *session)
 {
     uint8_t secret[sizeof(kv.store->more.secret)];
-    const struct text arguments[] = {text_of(version), {secret, sizeof(secret)}};
+    _Static_assert(STORE_VERSION == 4, "the argument");
+    const struct text arguments[] = {text_of("4"), {secret, sizeof(secret)}};
     if (getrandom(secret, sizeof(secret), 0) == sizeof(secret))
-        (void)member_add(session, kind, &(struct order){CODE_UPGRADE, 0, arguments, 2});
+        (void)member_add(session, MEMBER_SILENT, &(struct order){CODE_UPGRADE, 0, arguments, 2});
     else
         gateway_close(session->connection);
+}
+
+void batch_set_policy(struct session *session, enum policy policy)
+{
+    const struct text arguments[] = {text_of(""), text_of(policy_names[policy])};
+    (void)member_add(session, MEMBER_SILENT, &(struct order){CODE_CONFIGURE, 0, arguments, 2});
+}
+
+void batch_secure(struct session *session)
+{
+    const struct text yes = text_of("yes");
+    if (open_batch && note_bytes < sizeof(struct note)) /* the guard's record notes the history */
+        batch_append();
+    if (kv.store->more.policy == POLICY_OLDEST)
+        batch_set_policy(session, POLICY_NOEVICTION);
+    (void)member_add(session, MEMBER_SILENT, &(struct order){CODE_GUARD, 0, &yes, 1});
 }
 
 /* ---- reads that count for eviction ---- */
@@ -166,6 +188,7 @@ static void upload_continue(struct session *session)
 {
     struct upload *upload = &session->upload;
     struct text arguments[] = {{(const uint8_t *)&upload->name, sizeof(upload->name)}, {0}};
+    upload->has_failed |= session->has_write && session_is_overdue(session);
     while (upload->is_open && !upload->has_failed && upload->flying < PARTS_FLYING) {
         bool in_head = upload->sent_bytes < upload->head.length;
         const struct gateway_buffer *source = in_head ? &upload->head : &upload->body;
@@ -188,7 +211,7 @@ static void upload_continue(struct session *session)
         upload_close(upload);
         session->waiting.length = 0;
         reply_error(session_reply(session),
-                    "TRYAGAIN the command had no effect: a part of it was not appended");
+                    "TRYAGAIN the command had no effect: its parts were not appended in time");
         session_send(session);
     }
 }
@@ -283,10 +306,19 @@ static void first_refuse(void)
         batch_free(batch);
 }
 
-/* The executor may be answering an earlier batch, and a failure must not overtake that. */
-static void failures_answer(void)
+static bool any_is_due(uint64_t at_ms)
 {
-    while (!executor_is_busy() && first && first->error != LEAT_OK)
+    for (const struct batch *batch = first; batch && batch != open_batch; batch = batch->next) {
+        if (batch->answer_by_ms != 0 && batch->answer_by_ms <= at_ms)
+            return true;
+    }
+    return false;
+}
+
+/* The executor may be answering an earlier batch, and a failure must not overtake that. */
+static void failures_answer(uint64_t now_ms)
+{
+    while (!executor_is_busy() && first && (first->error != LEAT_OK || any_is_due(now_ms)))
         first_refuse();
 }
 
@@ -305,14 +337,25 @@ void batch_failed(struct batch *batch, int error)
     batch->error = error;
     if (batch->is_answered)
         batch_free(batch);
-    failures_answer();
+    failures_answer(uv_now(gateway_loop()));
 }
 
 void batch_flush(void)
 {
     if (open_batch)
         batch_append();
-    failures_answer();
+    failures_answer(uv_now(gateway_loop()));
+}
+
+bool batches_are_awaited(void)
+{
+    return any_is_due(UINT64_MAX);
+}
+
+void batches_give_up(void)
+{
+    batch_flush();
+    failures_answer(UINT64_MAX);
 }
 
 void batches_release(void)

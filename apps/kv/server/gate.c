@@ -6,9 +6,10 @@
  * its client gives up. Clients that use Sentinel look for another gateway only when their
  * connection ends, so once they are known to exist, it closes its connections instead.
  *
- * A request that the keyspace's version lacks is refused only after a barrier, because another
- * gateway may have just raised it. Versions 3 and 4 must be announced before they are written,
- * because older gateways would otherwise ignore them.
+ * A new keyspace and one of an earlier release can evict any key and repeat tokens. So a write
+ * first upgrades it, with records that release 0.6.0 applies alike. That follows a barrier, because
+ * another gateway may have just done it. The version must be announced before it is written,
+ * because gateways before 0.6 would otherwise ignore it.
  */
 #include "server/kv.h"
 
@@ -17,9 +18,9 @@
 static bool has_held;
 static uint64_t looked_ms;
 
-static bool is_unwritten(void)
+static bool is_upgraded(void)
 {
-    return kv.store->head.version < 2 && kv.store->head.revision == 0;
+    return kv.store->forks.is_guarded && kv.store->more.policy != POLICY_OLDEST;
 }
 
 static void on_synced(void *user, int error)
@@ -29,11 +30,19 @@ static void on_synced(void *user, int error)
     session_settle(session);
 }
 
-static enum gate health_await(struct session *session)
+static void on_announced(void *user, int error)
+{
+    if (error == LEAT_EACCESS || error == LEAT_EPERM)
+        gateway_say("this user may not append to the log gateway-users, as the keyspace's upgrade "
+                    "must: send LEAT.UPGRADE to a leat-kv that runs as the node's user");
+    on_synced(user, error);
+}
+
+static enum gate health_await(struct session *session, unsigned needs)
 {
     uint64_t now_ms = uv_now(gateway_loop());
     if (session->held_until_ms == 0)
-        session->held_until_ms = now_ms + kv.timeout_ms;
+        session->held_until_ms = now_ms + (needs & NEEDS_HASTE ? kv.write_ms : kv.timeout_ms);
     if (now_ms < session->held_until_ms && !roster_is_used()) {
         has_held = session->is_held = true;
         return GATE_WAIT;
@@ -46,58 +55,23 @@ static enum gate health_await(struct session *session)
     return GATE_REFUSED;
 }
 
-static unsigned version_needed(unsigned needs)
+/* Takes the next step, each once for a request. False: none is left. */
+static bool upgrade_step(struct session *session)
 {
-    if ((needs & NEEDS_GUARD) && !(needs & NEEDS_ANNOUNCEMENT))
-        return 4;
-    return needs & NEEDS_SETS ? 3 : needs & NEEDS_VERSION ? 2 : 1;
-}
-
-/* The barrier has passed. `sync` is SYNC_UPGRADED once the session has tried an upgrade. */
-static enum gate version_await(struct session *session, unsigned needs)
-{
-    bool upgrades = (needs & (NEEDS_WRITE | NEEDS_VERSION)) && is_unwritten();
-    enum gateway_peers wanted = (needs & NEEDS_ANNOUNCEMENT) && (needs & NEEDS_GUARD)
-                                    ? PEERS_ANNOUNCED_06
-                                    : PEERS_ANNOUNCED;
-    bool announces = gateway_peers() < wanted &&
-                     ((needs & NEEDS_ANNOUNCEMENT) || (upgrades && gateway_peers() == PEERS_NEW));
-    if (announces && !upgrades && !gateway_may_announce(session->connection)) {
-        reply_error(session_reply(session),
-                    "NOPERM the first keyspace of version %d stops all older "
-                    "gateways of the cluster, so it needs an operator's login",
-                    wanted == PEERS_ANNOUNCED ? 3 : 4);
-        return GATE_REFUSED;
-    }
-    if (announces && session->sync == SYNC_PASSED)
-        session->sync =
-            gateway_announce(wanted, on_synced, session) == LEAT_OK ? SYNC_ASKED : SYNC_FAILED;
-    if (session->sync == SYNC_ASKED)
-        return GATE_WAIT;
-    if (upgrades && session->sync == SYNC_PASSED) {
+    bool has_version = kv.store->head.version == STORE_VERSION;
+    if (session->sync == SYNC_PASSED && !has_version && !gateway_is_announced()) {
+        int rc = gateway_announce(on_announced, session);
+        session->sync = SYNC_ASKED;
+        if (rc != LEAT_OK)
+            on_announced(session, rc);
+    } else if (session->sync == SYNC_PASSED && !has_version) {
         session->sync = SYNC_UPGRADED;
-        batch_upgrade(session, MEMBER_SILENT, gateway_peers() >= PEERS_ANNOUNCED ? "3" : "2");
-        return GATE_WAIT;
+        batch_upgrade(session);
+    } else if ((session->sync == SYNC_PASSED || session->sync == SYNC_UPGRADED) && has_version) {
+        session->sync = SYNC_SECURED;
+        batch_secure(session);
     }
-    if (upgrades || session->sync == SYNC_FAILED)
-        reply_error(session_reply(session),
-                    "TRYAGAIN the command had no effect: the cluster did not answer");
-    else if (kv.store->head.version >= version_needed(needs))
-        return GATE_OPEN;
-    else if (needs & NEEDS_GUARD)
-        reply_error(session_reply(session),
-                    "ERR this needs a keyspace of version 4: upgrade every gateway of the cluster, "
-                    "of any kind, and then send LEAT.UPGRADE 4");
-    else if (needs & NEEDS_SETS)
-        reply_error(session_reply(session),
-                    "ERR this needs a keyspace of version 3: upgrade every leat-kv, leat-sql and "
-                    "leat-kafka of the cluster, and then send LEAT.UPGRADE 3");
-    else
-        reply_error(session_reply(session),
-                    "ERR this needs a keyspace of version 2: upgrade all gateways of the log %s, "
-                    "and then send LEAT.UPGRADE",
-                    kv.log_name);
-    return GATE_REFUSED;
+    return !session_is_quiet(session);
 }
 
 static enum gate roster_await(struct session *session)
@@ -113,18 +87,24 @@ enum gate gate_check(struct session *session, unsigned needs)
 {
     if (needs & NEEDS_ROSTER)
         return roster_await(session);
-    bool needs_barrier = (needs & NEEDS_BARRIER) || ((needs & NEEDS_WRITE) && is_unwritten()) ||
-                         kv.store->head.version < version_needed(needs);
+    bool upgrades = (needs & NEEDS_UPGRADE) && !is_upgraded();
+    bool needs_barrier = (needs & NEEDS_BARRIER) || upgrades;
     if (!needs_barrier && (gateway_is_healthy() || !(needs & NEEDS_CLUSTER)))
         return GATE_OPEN;
     if (!session_is_quiet(session))
         return GATE_WAIT;
     if (!gateway_is_healthy())
-        return health_await(session);
+        return health_await(session, needs);
     if (session->sync == SYNC_NONE)
         session->sync =
             leat_service_read(kv.service, on_synced, session) == LEAT_OK ? SYNC_ASKED : SYNC_FAILED;
-    return session->sync == SYNC_ASKED ? GATE_WAIT : version_await(session, needs);
+    if (session->sync == SYNC_ASKED || (upgrades && upgrade_step(session)))
+        return GATE_WAIT;
+    if (!upgrades && session->sync != SYNC_FAILED)
+        return GATE_OPEN;
+    reply_error(session_reply(session), "TRYAGAIN the command had no effect: %s",
+                upgrades ? "the keyspace's upgrade did not succeed" : "the cluster did not answer");
+    return GATE_REFUSED;
 }
 
 void gate_look(void)
@@ -149,6 +129,7 @@ void gate_health_changed(bool is_healthy)
 {
     if (is_healthy || !roster_is_used())
         return;
+    batches_give_up();
     for (struct session *session = kv.sessions; session; session = session->next)
         gateway_close(session->connection);
 }

@@ -11,6 +11,13 @@
 
 #include "server/kv.h"
 
+/* A write replaces POLICY_OLDEST before it runs. */
+static const char *policy_name(void)
+{
+    uint64_t policy = kv.store->more.policy;
+    return policy_names[policy == POLICY_OLDEST ? POLICY_NOEVICTION : policy];
+}
+
 /* ---- INFO ---- */
 
 static void number_put(FILE *out, const char *name, uint64_t number)
@@ -43,7 +50,7 @@ static void memory_put(FILE *out)
     number_put(out, "used_memory", kv.store->used_bytes);
     number_put(out, "used_memory_scripts", kv.store->script_bytes);
     number_put(out, "maxmemory", kv.store->head.budget_bytes);
-    (void)fprintf(out, "maxmemory_policy:%s\r\n", policy_names[kv.store->more.policy]);
+    (void)fprintf(out, "maxmemory_policy:%s\r\n", policy_name());
 }
 
 static void persistence_put(FILE *out)
@@ -156,14 +163,9 @@ static bool setting_matches(struct text pattern, const char *name)
 static void config_get(const struct local_call *call)
 {
     char budget[24];
-    const char *settings[][2] = {
-        {"maxmemory", budget},
-        {"maxmemory-policy", policy_names[kv.store->more.policy]},
-        {"leat-fork-guard", kv.store->forks.is_guarded ? "yes" : "no"},
-        {"appendonly", "yes"},
-        {"appendfsync", "always"},
-        {"save", ""},
-        {"databases", kv.store->head.version < 2 && kv.store->head.revision > 0 ? "1" : "16"}};
+    const char *settings[][2] = {{"maxmemory", budget}, {"maxmemory-policy", policy_name()},
+                                 {"appendonly", "yes"}, {"appendfsync", "always"},
+                                 {"save", ""},          {"databases", "16"}};
     size_t count = 0;
     (void)snprintf(budget, sizeof(budget), "%" PRIu64, kv.store->head.budget_bytes);
     for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
@@ -195,35 +197,29 @@ static bool size_parse(struct text text, int64_t *ret_bytes)
     return false;
 }
 
-static bool sets_guard(const struct text *arguments, unsigned count)
-{
-    return count == 3 && text_is(arguments[0], "set") && text_is(arguments[1], "leat-fork-guard") &&
-           (text_is(arguments[2], "yes") || text_is(arguments[2], "no"));
-}
-
 static void config_set(const struct local_call *call)
 {
     char digits[24] = "";
     struct text policy = {0};
     int64_t bytes;
-    if (sets_guard(call->arguments, call->count)) {
-        if (session_may(call->session, ADMIN))
-            batch_add(call->session, &(struct order){CODE_GUARD, 0, &call->arguments[2], 1});
+    if (call->count == 3 && text_is(call->arguments[1], "leat-fork-guard") &&
+        text_is(call->arguments[2], "yes")) { /* the gate has set it */
+        reply_status(call->reply, "OK");
         return;
     }
     for (unsigned i = 1; i < call->count; i += 2) {
         const struct text *pair = &call->arguments[i];
         if (i + 1 < call->count && text_is(pair[0], "maxmemory-policy") &&
             pair[1].length < sizeof(digits)) {
-            policy = pair[1];
+            /* The log's command still knows that name, but refuses an empty one. */
+            policy = text_is(pair[1], policy_names[POLICY_OLDEST]) ? text_of("") : pair[1];
         } else if (i + 1 < call->count && text_is(pair[0], "maxmemory") &&
                    size_parse(pair[1], &bytes)) {
             (void)snprintf(digits, sizeof(digits), "%" PRId64, bytes);
         } else {
             reply_error(
                 call->reply,
-                "ERR CONFIG SET takes maxmemory with a size, and maxmemory-policy with a policy, "
-                "or only leat-fork-guard with yes or no");
+                "ERR CONFIG SET takes maxmemory with a size, and maxmemory-policy with a policy");
             return;
         }
     }
@@ -235,10 +231,7 @@ static void config_set(const struct local_call *call)
 
 unsigned config_needs(const struct text *arguments, unsigned count)
 {
-    unsigned needs = count > 0 && text_is(arguments[0], "set") ? NEEDS_CLUSTER : 0;
-    for (unsigned i = 1; needs != 0 && i < count; i += 2)
-        needs |= text_is(arguments[i], "maxmemory-policy") ? NEEDS_VERSION : 0;
-    return needs | (sets_guard(arguments, count) ? NEEDS_GUARD : 0);
+    return count > 0 && text_is(arguments[0], "set") ? NEEDS_CLUSTER | NEEDS_UPGRADE : 0;
 }
 
 void serve_config(const struct local_call *call)

@@ -19,6 +19,9 @@
  *           that is due, because only a record may expire it;
  *   reads   run after a barrier. A write waits until the session has no such read;
  *   local   answered at once, so they wait until the session has no other request.
+ *
+ * Stock clients send a command again if they get no reply, which would apply a write twice. So a
+ * write gets one within kv.write_ms, and before the gateway closes its connection or stops.
  */
 #ifndef LEAT_KV_H
 #define LEAT_KV_H
@@ -37,8 +40,8 @@ struct upload {
     bool is_open, has_failed;
 };
 
-/* A barrier that the next request waits for. */
-enum sync { SYNC_NONE, SYNC_ASKED, SYNC_PASSED, SYNC_FAILED, SYNC_UPGRADED };
+/* A barrier that the next request waits for, and then the steps of an upgrade that it has tried. */
+enum sync { SYNC_NONE, SYNC_ASKED, SYNC_PASSED, SYNC_FAILED, SYNC_UPGRADED, SYNC_SECURED };
 
 struct session {
     struct gateway_connection *connection; /* NULL: it has closed */
@@ -57,6 +60,10 @@ struct session {
     struct session *next_queued;
     bool is_stalled;   /* the connection is paused until requests end */
     bool is_exclusive; /* no request may join the unanswered one */
+
+    uint64_t silent_since_ms; /* its client has waited for the next reply since then */
+    bool is_deferred;         /* the next request has been seen before */
+    bool has_write;           /* among its requests since it was quiet */
 
     enum sync sync;
     bool is_held;           /* the next request waits for health or the roster, */
@@ -88,7 +95,8 @@ struct kv {
     struct store *store;
     struct session *sessions;
     size_t command_bytes; /* of the largest record */
-    uint64_t timeout_ms;
+    uint64_t timeout_ms, write_ms;
+    bool is_stopping;
     uint64_t commands, records, malformed_records, started_ms;
 };
 
@@ -119,7 +127,8 @@ bool executor_is_held(void);
 /* session.c */
 void *session_open(struct gateway_connection *connection);
 void session_detach(struct session *session);
-bool session_is_quiet(const struct session *session); /* it has no unanswered request */
+bool session_is_quiet(const struct session *session);   /* it has no unanswered request */
+bool session_is_overdue(const struct session *session); /* its client may have given up */
 /* Returns the caller's reply, empty. `session` is NULL for a command of another gateway. */
 struct reply *session_reply(const struct session *session);
 void session_send(struct session *session);
@@ -154,8 +163,9 @@ struct batch {
     struct batch *next;
     struct gateway_buffer members;
     uint64_t sent_ms;
-    uint64_t history; /* that its note names */
-    int error;        /* it has failed */
+    uint64_t answer_by_ms; /* by the loop's clock; 0: no client waits for a write in it */
+    uint64_t history;      /* that its note names */
+    int error;             /* it has failed */
     bool is_answered;
 };
 
@@ -163,7 +173,10 @@ bool batch_is_large(size_t command_bytes); /* it may need parts, and must be the
 /* A large EXEC takes the session's `multi` with it. */
 void batch_add(struct session *session, const struct order *order);
 void batch_add_silent(const struct order *order); /* of the gateway itself */
-void batch_upgrade(struct session *session, enum member_kind kind, const char *version);
+/* The session waits for these two, and gets no reply. The second needs STORE_VERSION. */
+void batch_upgrade(struct session *session);
+void batch_secure(struct session *session); /* sets the guard, and replaces POLICY_OLDEST */
+void batch_set_policy(struct session *session, enum policy policy); /* likewise; it may be NULL */
 uint64_t batch_history(void); /* the log's id now; 0: not known */
 void batch_note_read(const struct entry *entry);
 void batch_tick(bool needs_record); /* unless a record is on its way */
@@ -173,6 +186,8 @@ const struct member *batch_take(struct batch *batch, size_t *ret_count);
 void member_end(const struct member *member, bool has_run);
 void batch_free(struct batch *batch);
 void batch_failed(struct batch *batch, int error);
+bool batches_are_awaited(void); /* by a client that has sent a write */
+void batches_give_up(void);     /* answers those as unknown */
 void batches_release(void);
 
 /* waiters.c */
@@ -222,19 +237,16 @@ void apply_release(void);
 /* reads.c */
 void reads_add(struct session *session, const struct order *order);
 void reads_ask(struct session *session);
-void reads_resume(void *session);
+void reads_resume(struct session *session);
 void reads_run(void); /* those that passed their barrier */
 
 /* gate.c */
 enum need {
     NEEDS_CLUSTER = 1,
-    NEEDS_WRITE = 2,   /* so a keyspace that was never written is upgraded first */
-    NEEDS_VERSION = 4, /* 2 */
-    NEEDS_BARRIER = 8,
-    NEEDS_ROSTER = 16,
-    NEEDS_SETS = 32,         /* version 3 */
-    NEEDS_ANNOUNCEMENT = 64, /* of that version */
-    NEEDS_GUARD = 128,       /* version 4; with NEEDS_ANNOUNCEMENT, only the announcement of that */
+    NEEDS_UPGRADE = 2, /* to STORE_VERSION, with the guard and without POLICY_OLDEST */
+    NEEDS_BARRIER = 4,
+    NEEDS_ROSTER = 8,
+    NEEDS_HASTE = 16, /* it writes, so kv.write_ms limits its wait */
 };
 enum gate { GATE_OPEN, GATE_WAIT, GATE_REFUSED /* it wrote the error */ };
 enum gate gate_check(struct session *session, unsigned needs);
@@ -260,6 +272,7 @@ const struct local_command *local_find(struct text name); /* NULL: none */
 
 /* requests.c: the callbacks of struct gateway_program. */
 size_t requests_input(void *state, const uint8_t *data, size_t length);
+void requests_drained(void *state);
 bool requests_are_working(void *state);
 size_t requests_held_bytes(void *state);
 void requests_close(void *state);

@@ -170,25 +170,15 @@ static void serve_snapshot(const struct local_call *call)
     reply_status(call->reply, "Background saving started");
 }
 
-static unsigned upgrade_needs(const struct text *arguments, unsigned count)
-{
-    if (count > 0 && text_is(arguments[0], "4"))
-        return NEEDS_ANNOUNCEMENT | NEEDS_GUARD | NEEDS_BARRIER;
-    return count > 0 && text_is(arguments[0], "3") ? NEEDS_ANNOUNCEMENT | NEEDS_BARRIER
-                                                   : NEEDS_CLUSTER;
-}
-
+/* The gate has done it. */
 static void serve_upgrade(const struct local_call *call)
 {
-    struct text version = call->count > 0 ? call->arguments[0] : text_of("2");
-    static const char *const versions[] = {"2", "3", "4"};
-    for (size_t i = 0; i < sizeof(versions) / sizeof(versions[0]); i++) {
-        if (text_is(version, versions[i])) {
-            batch_upgrade(call->session, MEMBER_REPLY, versions[i]);
-            return;
-        }
-    }
-    reply_error(call->reply, "ERR the version must be 2, 3 or 4");
+    int64_t version = STORE_VERSION;
+    if ((call->count == 0 || text_to_integer(call->arguments[0], &version)) && version >= 2 &&
+        version <= STORE_VERSION)
+        reply_integer(call->reply, STORE_VERSION);
+    else
+        reply_error(call->reply, "ERR the version must be 2, 3 or 4");
 }
 
 /* The other subcommands are in the table of commands. */
@@ -214,7 +204,8 @@ const struct local_command *local_find(struct text name)
         {"config", serve_config, 2, 16, .flags = READS, .needs_of = config_needs},
         {"command", serve_command, 0, ANY, .flags = 0},
         {"bgsave", serve_snapshot, 0, 1, .flags = ADMIN},
-        {"leat.upgrade", serve_upgrade, 0, 1, .flags = ADMIN, .needs_of = upgrade_needs},
+        {"leat.upgrade", serve_upgrade, 0, 1, .flags = ADMIN,
+         .needs = NEEDS_CLUSTER | NEEDS_UPGRADE},
         {"script", serve_script, 1, ANY, .flags = 0},
         {"sentinel", serve_sentinel, 1, 2, .needs_of = sentinel_needs},
         {"subscribe", serve_subscribe, 1, ANY, READS, NEEDS_BARRIER, .is_for_listener = true},

@@ -18,9 +18,8 @@ void reads_add(struct session *session, const struct order *order)
 
 /* ---- running ---- */
 
-void reads_resume(void *state)
+void reads_resume(struct session *session)
 {
-    struct session *session = state;
     if (session->is_queued || session->reads_cleared == 0)
         return;
     session->is_queued = true;

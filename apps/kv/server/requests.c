@@ -47,8 +47,9 @@ static bool size_is_legal(struct reply *reply, size_t bytes)
 
 static unsigned store_needs(unsigned flags, size_t bytes)
 {
-    return NEEDS_CLUSTER | (flags & WRITES ? NEEDS_WRITE : 0) |
-           (bytes > kv.command_bytes ? NEEDS_VERSION : 0);
+    bool needs_parts = bytes > kv.command_bytes && kv.store->head.version < 2;
+    return NEEDS_CLUSTER | ((flags & WRITES) || needs_parts ? NEEDS_UPGRADE : 0) |
+           (writes(flags) ? NEEDS_HASTE : 0);
 }
 
 /* Whether the command may start beside the session's unanswered requests. */
@@ -65,6 +66,7 @@ static bool can_join(const struct session *session, const struct order *order, s
 static void order_start(struct session *session, const struct order *order, unsigned flags,
                         size_t bytes)
 {
+    session->has_write = writes(flags) || (session->has_write && !session_is_quiet(session));
     if (session_is_quiet(session))
         session->logged_reads = 0;
     session->is_exclusive = may_wait(order) || batch_is_large(bytes) || session->multi_selects;
@@ -126,11 +128,11 @@ static unsigned order_needs(const struct session *session, const struct order *o
                             bool uses_store, size_t bytes)
 {
     bool selects = order->code == CODE_SELECT && !text_is(order->arguments[0], "0");
-    unsigned needs = uses_store ? store_needs(commands[order->code].flags, bytes) : 0;
-    if (order->db != 0 || selects ||
-        (order->code > CODE_UPGRADE && (uses_store || session->in_multi)))
-        needs |= NEEDS_VERSION;
-    return needs | (code_version(order->code) == 3 ? NEEDS_SETS : 0);
+    unsigned version = uses_store || session->in_multi ? code_version(order->code) : 1;
+    if (version < 2 && (order->db != 0 || selects))
+        version = 2;
+    return (uses_store ? store_needs(commands[order->code].flags, bytes) : 0) |
+           (kv.store->head.version < version ? NEEDS_UPGRADE : 0);
 }
 
 static bool order_take(struct session *session, struct reply *reply, struct order *order)
@@ -273,6 +275,11 @@ size_t requests_input(void *state, const uint8_t *data, size_t length)
     static struct request request;
     struct session *session = state;
     size_t at = 0;
+    if (kv.is_stopping)
+        return 0;
+    if (session_is_quiet(session) && !session->is_deferred)
+        session->silent_since_ms = uv_now(gateway_loop());
+    session->is_deferred = false;
     /* After a local command, the gateway decides whether the connection still takes input. */
     do {
         long used = resp_parse(data + at, length - at, &request);
@@ -286,7 +293,7 @@ size_t requests_input(void *state, const uint8_t *data, size_t length)
         }
         if (used < 0 ||
             (request.count > 0 && !request_take(session, request.words, request.count))) {
-            session->is_stalled = true;
+            session->is_stalled = session->is_deferred = true;
             gateway_pause(session->connection, true);
             break;
         }
@@ -298,10 +305,21 @@ size_t requests_input(void *state, const uint8_t *data, size_t length)
     return at;
 }
 
-/* A client that has closed its side gets its replies, but does not wait for a lock or a cluster. */
+void requests_drained(void *state)
+{
+    struct session *session = state;
+    session->silent_since_ms = uv_now(gateway_loop());
+    reads_resume(session);
+}
+
+/* A client that has closed its side gets its replies, but does not wait for a lock or a cluster.
+ * After a long silence it has given up, and may send the rest of its input again elsewhere. */
 bool requests_are_working(void *state)
 {
     const struct session *session = state;
+    if (session->is_deferred && session_is_overdue(session) &&
+        !gateway_is_congested(session->connection))
+        return false;
     return session->is_held ? gateway_is_healthy()
                             : !session->is_parked && !session_is_quiet(session);
 }

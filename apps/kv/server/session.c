@@ -33,6 +33,7 @@ void session_send(struct session *session)
     struct reply *reply = &replies[executor_is_inside()];
     if (!session->connection)
         return;
+    session->silent_since_ms = uv_now(gateway_loop());
     if (reply->is_too_long || reply->buffer.has_failed) {
         unsigned limit_bytes = reply->is_exec ? RESP_EXEC_BYTES : RESP_REPLY_BYTES;
         reply_error(session_reply(session), "ERR the command ran, but its reply exceeds %u MiB",
@@ -85,6 +86,11 @@ bool session_is_quiet(const struct session *session)
 {
     return session->logged == 0 && session->read_count == 0 && !session->is_parked &&
            session->sync != SYNC_ASKED;
+}
+
+bool session_is_overdue(const struct session *session)
+{
+    return uv_now(gateway_loop()) >= session->silent_since_ms + kv.write_ms;
 }
 
 void session_unwatch(struct session *session)

@@ -90,6 +90,7 @@ static bool waiter_retry(struct session *session, uint64_t now_ms)
         } else if (store_find(kv.store, call.arguments[0], ENTRY_LOCK)) {
             return true;
         } else {
+            session->silent_since_ms = now_ms; /* its client has asked for the wait */
             batch_add(session, &(struct order){call.code, call.db, call.arguments, call.count});
             return false;
         }

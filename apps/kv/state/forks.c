@@ -16,8 +16,11 @@ static void number_raise(const struct store *store, uint64_t *number)
 void store_guard(struct store *store, bool is_guarded)
 {
     if (is_guarded && !store->forks.is_guarded) {
+        uint64_t revision = store->head.revision;
         number_raise(store, &store->head.token);
         number_raise(store, &store->head.revision);
+        if (store->keeps_history)
+            history_skip(revision, store->head.revision);
     }
     store->forks.is_guarded = is_guarded;
 }

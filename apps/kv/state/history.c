@@ -24,6 +24,7 @@ static uint8_t *ring;
 static struct row *rows;
 static uint64_t ring_bytes, row_count; /* powers of two */
 static uint64_t first, next, end_position, floor_revision;
+static uint64_t skip_before, skip_after;
 
 bool history_open(size_t bytes)
 {
@@ -46,6 +47,18 @@ void history_reset(uint64_t revision)
 {
     first = next;
     floor_revision = revision;
+    history_skip(0, 0);
+}
+
+void history_skip(uint64_t before, uint64_t after)
+{
+    skip_before = before;
+    skip_after = after;
+}
+
+bool history_has_skipped(uint64_t revision)
+{
+    return revision > skip_before && revision < skip_after;
 }
 
 uint64_t history_floor(void)

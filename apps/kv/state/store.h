@@ -82,7 +82,8 @@ enum change {
     CHANGE_APPENDED
 };
 
-/* A policy's number is stored. */
+/* A policy's number is stored. Every keyspace begins with POLICY_OLDEST, and only earlier releases
+ * have written under it. */
 enum policy {
     POLICY_OLDEST,
     POLICY_NOEVICTION,
@@ -126,7 +127,7 @@ _Static_assert(sizeof(struct store_more) == 88, "no padding");
 
 /* It follows struct store_more in a snapshot of version 4. */
 struct store_forks {
-    uint64_t is_guarded; /* the setting leat-fork-guard */
+    uint64_t is_guarded; /* a gateway sets it before it writes */
     uint64_t history;    /* the log's history id, as the last record that knew it has noted */
 };
 
@@ -365,6 +366,9 @@ void history_close(void);
 void history_reset(uint64_t revision);
 void history_add(enum change change, const struct entry *entry, uint64_t revision);
 void history_undo(uint64_t revision); /* forgets the changes after it */
+/* The revisions between these two are skipped. Only a keyspace that is lost can have had them. */
+void history_skip(uint64_t before, uint64_t after);
+bool history_has_skipped(uint64_t revision);
 /* The history has every change after this revision. */
 uint64_t history_floor(void);
 /* The number of the first event after the revision, for history_get. */
