@@ -3,7 +3,7 @@
 """HI5: a keyspace repeats no token and no revision after a fork, also one of an earlier release."""
 import sys
 
-from gateways import PATIENCE, Gateway, check, run_gateway_tests
+from gateways import PATIENCE, Gateway, check, run_gateway_tests, wait_for
 from cluster import Cluster
 from members import create, run, settings
 from resp import Client, code_of, expect
@@ -99,8 +99,23 @@ def hi5_an_earlier_keyspace_is_upgraded_by_a_write(cluster: Cluster) -> None:
     check("no policy was chosen" in small.said(), small.said())
 
 
+def hi5_a_lock_across_a_restart_of_the_node_has_a_holder(cluster: Cluster) -> None:
+    gateway = Gateway(cluster.start(), "kv", metrics=True).start()
+    client = Client(gateway.port)
+    token = lock(client, "before")
+    gateway.node.pause()
+    records = gateway.metric("records_total")
+    client.send("LEAT.LOCK", "across", 3600000)
+    wait_for(lambda: gateway.metric("records_total") > records, "the gateway to append the command")
+    gateway.node.kill()
+    gateway.node.start()
+    check(isinstance(later := client.read(), int) and later > token, f"the lock gives {later} after {token}")
+    expect(client("LEAT.UNLOCK", "across", later), 1)
+
+
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([(test.__name__.replace("_", " "), test, settings(1) | {"feature_level": 7})
                                 for test in (hi5_tokens_and_revisions_rise_across_a_restore,
                                              hi5_a_read_sees_the_jump_before_any_write,
-                                             hi5_an_earlier_keyspace_is_upgraded_by_a_write)]))
+                                             hi5_an_earlier_keyspace_is_upgraded_by_a_write,
+                                             hi5_a_lock_across_a_restart_of_the_node_has_a_holder)]))

@@ -2,6 +2,8 @@
  *
  * Applies a record as a job of the executor, and answers the commands of this gateway's sessions.
  */
+#include <inttypes.h>
+
 #include "server/kv.h"
 
 const struct call_hooks apply_hooks = {.publish = channels_publish, .read = batch_note_read};
@@ -56,6 +58,26 @@ static bool token_may_repeat(void)
     return !kv.store->forks.is_guarded || (noted != 0 && noted != present.history);
 }
 
+/* Nobody could free the lock, so the gateway does. True: it has also asked for it again, which no
+ * later request of the session would overtake. Otherwise it has written the reply. */
+static bool token_withhold(struct session *session, const struct call *call)
+{
+    char digits[24];
+    if (call->code == CODE_LOCK) {
+        (void)snprintf(digits, sizeof(digits), "%" PRIu64, kv.store->head.token);
+        const struct text arguments[] = {call->arguments[0], text_of(digits)};
+        batch_add_silent(&(struct order){CODE_UNLOCK, 0, arguments, 2});
+    }
+    if (call->code == CODE_LOCK && session->connection && session->logged == 1 &&
+        kv.store->forks.is_guarded) {
+        batch_add(session, &(struct order){CODE_LOCK, call->db, call->arguments, call->count});
+        return true;
+    }
+    reply_error(session_reply(session), "UNKNOWN the command ran while the node restarted, "
+                                        "so its lock's token is withheld");
+    return false;
+}
+
 static void record_apply(void)
 {
     struct store *store = kv.store;
@@ -85,10 +107,9 @@ static void record_apply(void)
         if (done < count && members[done].kind == MEMBER_SILENT && members[done].session &&
             policy != POLICY_OLDEST && policy != store->more.policy)
             batch_set_policy(NULL, (enum policy)policy);
-        if (session && store->head.token != token && token_may_repeat())
-            reply_error(session_reply(session), "UNKNOWN the command ran while the node restarted, "
-                                                "so its lock's token is withheld");
-        if (session)
+        bool is_repeated = session && store->head.token != token && token_may_repeat() &&
+                           token_withhold(session, &call);
+        if (session && !is_repeated)
             waiter_conclude(session, &call);
         if (done < count)
             member_end(&members[done], true);
