@@ -58,7 +58,8 @@ the option's name. An address may be :_PORT_ for every IPv4 address.
 # TIERED STORAGE
 
 *--store* _URL_
-	https://HOST[:PORT]/BUCKET[/PREFIX], or the same with http. The default is $LEAT_STORE.
+	https://HOST[:PORT]/BUCKET[/PREFIX], or the same with http, which sends the records in the clear.
+	The default is $LEAT_STORE.
 
 *--virtual-host*
 	HOST names the bucket, and the URL has no BUCKET.

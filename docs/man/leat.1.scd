@@ -148,7 +148,11 @@ lease ends. The exit code is that of _COMMAND_, or 75 if the lock was not acquir
 	Logs in with the password in $LEAT_KV_PASSWORD.
 
 *--tls*, *--tls-ca* _FILE_
-	Uses TLS, and trusts the system's certificates or those in _FILE_.
+	Uses TLS, and trusts the system's certificates or those in _FILE_. *--tls* is the default for a
+	gateway beyond loopback.
+
+*--allow-insecure*
+	Uses no TLS, also beyond loopback. The password then travels in the clear.
 
 # TRANSACTIONS
 
@@ -396,7 +400,8 @@ service-operations.md has the procedures.
 	With *--gateways* _HOST_:_PORT_,..., it goes through *leat-grpc*, and needs no node on this host.
 	*--user* _NAME_ logs in, with the password in the first line of *--password-file* _FILE_, or else
 	in $LEAT_PASSWORD. *--tls* verifies the gateways with the system's certificates, and *--ca-file*
-	_FILE_ with those in _FILE_.
+	_FILE_ with those in _FILE_. Beyond loopback *--tls* is the default, unless a gateway is given as
+	http://_HOST_:_PORT_.
 
 *service query* _NAME_ [_QUERY_] [*--raw*] [*--timeout* _TIME_] [*--gateways* _LIST_]
 	Sends _QUERY_, or each line of stdin, to the query handler of a process on this node, and prints

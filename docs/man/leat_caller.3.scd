@@ -203,6 +203,9 @@ _ca_file_
 	A PEM file whose certificates verify the gateways. It implies LEAT_CALLER_TLS, which otherwise
 	uses the system's certificates.
 
+Without that flag, the caller uses TLS for every gateway beyond loopback. A gateway that is given as
+"http://HOST:PORT" gets the password and the calls in the clear.
+
 Such a caller ignores _socket_ and LEAT_CALLER_DIRECT, and a claim is private memory. A command has
 at most LEAT_OUTPUT_BYTES. With LEAT_CALLER_QUERIES_ONLY, the first query connects, and gets the
 errors of the open.

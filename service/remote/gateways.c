@@ -9,7 +9,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/system/loopback.h"
+
 #define LOGIN_BYTES 512u
+#define CLEARTEXT   "http://"
 
 /* An IPv6 address is in brackets. */
 static bool name_parse(struct gateway_name *name)
@@ -35,15 +38,22 @@ static int names_parse(struct gateways *gateways, const char *list, char *why)
     if (!(gateways->names = calloc(GATEWAYS_MAX, sizeof(*gateways->names))))
         return LEAT_ENOMEM;
     while (*(list += strspn(list, SEPARATORS))) {
+        bool is_cleartext = strncmp(list, CLEARTEXT, strlen(CLEARTEXT)) == 0;
+        list += is_cleartext ? strlen(CLEARTEXT) : 0;
         size_t length = strcspn(list, SEPARATORS);
         if (gateways->name_count == GATEWAYS_MAX)
             return remote_explain(why, LEAT_EINVAL, "there are more than %u gateways",
                                   GATEWAYS_MAX);
         struct gateway_name *name = &gateways->names[gateways->name_count++];
+        name->is_cleartext = is_cleartext;
         memcpy(name->text, list, lesser(length, sizeof(name->text) - 1));
         if (length >= sizeof(name->text) || !name_parse(name))
             return remote_explain(why, LEAT_EINVAL, "the gateway '%.200s' is not HOST:PORT",
                                   name->text);
+        if (name->is_cleartext && gateways->demands_tls)
+            return remote_explain(
+                why, LEAT_EINVAL,
+                "the gateway '%.200s' is given with http://, but TLS is asked for", name->text);
         list += length;
     }
     return gateways->name_count > 0
@@ -132,11 +142,29 @@ static int tls_prepare(struct gateways *gateways, const char *ca_file, char *why
                           ca_file ? ca_file : "the system's store");
 }
 
+/* Loading the system's certificates takes tens of milliseconds. A name's addresses can change. */
+static bool may_need_tls(const struct gateways *gateways)
+{
+    for (unsigned i = 0; i < gateways->name_count; i++) {
+        const struct gateway_name *name = &gateways->names[i];
+        if (!name->is_cleartext && strcmp(name->host, "127.0.0.1") != 0)
+            return true;
+    }
+    return gateways->demands_tls;
+}
+
+SSL_CTX *gateways_tls(const struct gateways *gateways, const struct endpoint *endpoint)
+{
+    bool may_be_clear = endpoint->name->is_cleartext || leat_is_loopback(&endpoint->address);
+    return may_be_clear && !gateways->demands_tls ? NULL : gateways->tls;
+}
+
 int gateways_init(struct gateways *gateways, const struct leat_caller_remote_options *options,
                   char *why)
 {
+    gateways->demands_tls = options->ca_file || (options->base.flags & LEAT_CALLER_TLS);
     int rc = names_parse(gateways, options->gateways, why);
-    if (rc == LEAT_OK && (options->ca_file || (options->base.flags & LEAT_CALLER_TLS)))
+    if (rc == LEAT_OK && may_need_tls(gateways))
         rc = tls_prepare(gateways, options->ca_file, why);
     if (rc == LEAT_OK && !gateways_resolve(gateways, &gateways->endpoints, why))
         rc = LEAT_ENONODE;

@@ -18,6 +18,7 @@ struct gateway_name {
     char text[GATEWAY_TEXT_BYTES]; /* HOST:PORT, as the program has given it */
     char host[GATEWAY_TEXT_BYTES];
     char port[6];
+    bool is_cleartext; /* it was given with http:// */
 };
 
 /* One of the addresses that a name resolves to. */
@@ -36,7 +37,8 @@ struct gateways {
     struct gateway_name *names;
     unsigned name_count;
     struct endpoints endpoints; /* at least one */
-    SSL_CTX *tls;               /* NULL: cleartext */
+    SSL_CTX *tls;               /* NULL: no endpoint can need it */
+    bool demands_tls;           /* also on loopback */
 };
 
 /* All NULL: no login. */
@@ -50,6 +52,8 @@ struct login {
 int gateways_init(struct gateways *gateways, const struct leat_caller_remote_options *options,
                   char *why);
 void gateways_release(struct gateways *gateways);
+/* NULL: cleartext, which needs loopback or http://. */
+SSL_CTX *gateways_tls(const struct gateways *gateways, const struct endpoint *endpoint);
 /* Waits for the name service, and changes nothing in `gateways`. False: no name resolves. */
 bool gateways_resolve(const struct gateways *gateways, struct endpoints *ret_endpoints, char *why);
 

@@ -146,7 +146,7 @@ int http_open(struct uplink *link, const struct endpoint *endpoint, char *why)
     if (nghttp2_submit_settings(link->http, NGHTTP2_FLAG_NONE, settings, 2) != 0 ||
         nghttp2_session_set_local_window_size(link->http, NGHTTP2_FLAG_NONE, 0, WINDOW_BYTES) != 0)
         return LEAT_ENOMEM;
-    return transport_open(&link->transport, endpoint, link->gateways->tls, why);
+    return transport_open(&link->transport, endpoint, gateways_tls(link->gateways, endpoint), why);
 }
 
 void http_close(struct uplink *link)
@@ -173,7 +173,7 @@ void http_read(struct uplink *link)
         if (length == LEAT_ENONODE && !link->has_settings &&
             (strstr(why, "closed") || strstr(why, "reset")))
             uplink_fail(link, LEAT_ENONODE,
-                        link->gateways->tls ? CLOSED_AT_ONCE "?"
+                        link->transport.tls ? CLOSED_AT_ONCE "?"
                                             : CLOSED_AT_ONCE ", or does it expect TLS?");
         else if (length < 0)
             uplink_fail(link, (int)length, why);
@@ -222,7 +222,7 @@ void http_start(struct uplink *link, struct uplink_stream *stream, const struct 
 {
     const nghttp2_data_provider provider = {.read_callback = give_data};
     const nghttp2_nv headers[] = {header_of(":method", "POST"),
-                                  header_of(":scheme", link->gateways->tls ? "https" : "http"),
+                                  header_of(":scheme", link->transport.tls ? "https" : "http"),
                                   header_of(":path", head->path),
                                   header_of(":authority", link->name->text),
                                   header_of("content-type", "application/grpc"),

@@ -121,8 +121,10 @@ static int tls_failure(const struct transport *transport, char *why)
         return remote_explain(why, LEAT_EPERM, "its certificate is not accepted: %s",
                               X509_verify_cert_error_string(verdict));
     if (!transport->is_ready)
-        return remote_explain(why, LEAT_EPROTO, "the handshake of TLS failed: %s; does it use TLS?",
-                              reason ? reason : "no reason");
+        return remote_explain(
+            why, LEAT_EPROTO,
+            "the handshake of TLS failed: %s; does it use TLS? If not, give it as http://HOST:PORT",
+            reason ? reason : "no reason");
     return remote_explain(why, LEAT_ENONODE, "%s", reason ? reason : "it has ended TLS");
 }
 

@@ -61,7 +61,9 @@ test('apps planted bugs', python, args: [files('../sim/planted'), '--scripts', '
   suite: ['apps', 'unsanitized', 'slow'])
 test('apps in a local cluster', python, args: files('test_local.py'), depends: [apps_depends, leat_grpc, leat_kv, leat_kafka, leat_sql],
   env: apps_env, protocol: 'tap', timeout: 300, priority: 5, suite: ['apps', 'unsanitized'])
-test('apps gateway_peers', python, args: files('test_gateway_peers.py'), depends: [apps_depends, leat_grpc, leat_kv, leat_kafka, leat_sql],
-  env: apps_env, protocol: 'tap', timeout: 300, priority: 5, suite: ['apps', 'unsanitized'])
+foreach name, gateways : {'gateway_peers': [leat_kafka, leat_sql], 'cleartext': []}
+  test('apps ' + name, python, args: files('test_' + name + '.py'), depends: [apps_depends, leat_grpc, leat_kv, gateways],
+    env: apps_env, protocol: 'tap', timeout: 300, priority: 5, suite: ['apps', 'unsanitized'])
+endforeach
 test('first run', python, args: files('test_first_run.py'), depends: [apps_depends, leat_kv, leat_kafka, leat_sql, service_adder],
   env: apps_env, protocol: 'tap', timeout: 300, priority: 5, suite: ['apps', 'unsanitized'])

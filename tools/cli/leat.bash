@@ -62,7 +62,7 @@ _leat() {
     tail) options='--log --from --last --count --follow --level --raw --lines --length-prefix --topic --consumer
       --group --lease --bookmark --null --key-separator' logs=true ;;
     tail-position) options=--level logs=true ;;
-    lock) options='--server --lease --wait --user --tls --tls-ca' ;;
+    lock) options='--server --lease --wait --user --tls --tls-ca --allow-insecure' ;;
     fence) options=--timeout logs=true ;;
     'log create' | 'log add' | 'log new') options='--replicas --sparse --segment --arena --largest-entry --replicated --retention-bytes --retention-age --local-bytes --allow --timeout' ;;
     'log ls' | 'log list' | logs | ls) options=--names ;;

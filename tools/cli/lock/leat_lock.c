@@ -35,8 +35,10 @@ static const char help[] =
     "  --lease TIME        how long the lock outlives a dead holder (default: 10s)\n"
     "  --wait TIME         give up after this time; 0 tries once (default: no limit)\n"
     "  --user NAME         log in, with the password in $LEAT_KV_PASSWORD\n"
-    "  --tls               use TLS, and trust the system's certificates\n"
+    "  --tls               use TLS, and trust the system's certificates; beyond loopback, that is\n"
+    "                      the default\n"
     "  --tls-ca FILE       use TLS, and trust the certificates in FILE\n"
+    "  --allow-insecure    send the password and all else in the clear, also beyond loopback\n"
     "\n"
     "examples:\n"
     "  leat lock nightly -- ./report.sh\n"
@@ -229,6 +231,7 @@ int cli_lock(int count, char **arguments)
         {"user", CLI_TEXT, &lock.link.user, NULL},
         {"tls", CLI_FLAG, &lock.link.uses_tls, NULL},
         {"tls-ca", CLI_TEXT, &lock.link.authority, NULL},
+        {"allow-insecure", CLI_FLAG, &lock.link.allows_insecure, NULL},
     };
     int own = 0;
     while (own < count && strcmp(arguments[own], "--") != 0)
@@ -255,6 +258,8 @@ int cli_lock(int count, char **arguments)
         return cli_usage(&common, "--server is '%s', expected HOST:PORT[,HOST:PORT...]",
                          lock.link.servers);
     lock.link.uses_tls |= lock.link.authority != NULL;
+    if (lock.link.uses_tls && lock.link.allows_insecure)
+        return cli_usage(&common, "give --allow-insecure, or --tls or --tls-ca, but not both");
     (void)snprintf(lock.lease_ms, sizeof(lock.lease_ms), "%" PRIu64,
                    (uint64_t)(lock.lease_ns / MS_NS + 2)); /* the log rounds its time down */
     exit_code = lock_acquire(&lock, wait_ns);

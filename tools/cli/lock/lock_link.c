@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/system/loopback.h"
 #include "base/system/now.h"
 
 #define REQUEST_BYTES 2048
@@ -128,18 +129,42 @@ static bool link_exchange(struct lock_link *link, const char *const *words, unsi
     return link_fail(link, "the server is not leat-kv");
 }
 
+/* Of TCP, or of TLS once that is pushed. */
+static bool link_connect(struct lock_link *link, uint64_t deadline_ns)
+{
+    while (BIO_do_connect(link->bio) <= 0) {
+        if (!link_wait(link, deadline_ns))
+            return false;
+    }
+    return true;
+}
+
+static bool link_secure(struct lock_link *link, uint64_t deadline_ns)
+{
+    struct sockaddr_storage peer = {0};
+    socklen_t peer_bytes = sizeof(peer);
+    (void)getpeername((int)BIO_get_fd(link->bio, NULL), (struct sockaddr *)&peer, &peer_bytes);
+    if (!link->uses_tls && (link->allows_insecure || leat_is_loopback(&peer)))
+        return true;
+    if (tls_push(link) ? link_connect(link, deadline_ns) : link_fail(link, "cannot set up TLS"))
+        return true;
+    size_t length = strlen(link->line);
+    if (!link->uses_tls)
+        (void)snprintf(link->line + length, sizeof(link->line) - length,
+                       " (beyond loopback, it uses TLS: see --tls-ca and --allow-insecure)");
+    return false;
+}
+
 bool lock_link_ask(struct lock_link *link, const char *const *words, unsigned count,
                    uint64_t deadline_ns)
 {
     if (link->bio)
         return link_exchange(link, words, count, deadline_ns);
     link->bio = BIO_new_connect(link->server);
-    if (!link->bio || BIO_set_nbio(link->bio, 1) != 1 || (link->uses_tls && !tls_push(link)))
+    if (!link->bio || BIO_set_nbio(link->bio, 1) != 1)
         return link_fail(link, "cannot set up the connection");
-    while (BIO_do_connect(link->bio) <= 0) {
-        if (!link_wait(link, deadline_ns))
-            return false;
-    }
+    if (!link_connect(link, deadline_ns) || !link_secure(link, deadline_ns))
+        return false;
     (void)fcntl((int)BIO_get_fd(link->bio, NULL), F_SETFD, FD_CLOEXEC);
     const char *const login[] = {"AUTH", link->user, link->password};
     if (link->password && !link_exchange(link, login, 3, deadline_ns))

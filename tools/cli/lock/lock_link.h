@@ -13,9 +13,10 @@ struct lock_link {
     unsigned server_count;
     char server[300]; /* the present one */
     const char *user, *password, *authority;
-    bool uses_tls;
-    struct bio_st *bio; /* NULL: not connected */
-    char line[256];     /* the reply without CRLF, or the reason of a failure */
+    bool uses_tls;        /* also on loopback */
+    bool allows_insecure; /* no TLS beyond loopback either */
+    struct bio_st *bio;   /* NULL: not connected */
+    char line[256];       /* the reply without CRLF, or the reason of a failure */
 };
 
 /* Counts the time that the host was suspended, as a lease does. */

@@ -19,8 +19,8 @@
     "  --gateways LIST       go through leat-grpc at HOST:PORT,..., without a node here\n"         \
     "  --user NAME           log in there, with the password in $LEAT_PASSWORD\n"                  \
     "  --password-file FILE  take the password from its first line instead\n"                      \
-    "  --tls                 verify the gateways with the system's certificates\n"                 \
-    "  --ca-file FILE        verify them with these certificates\n"
+    "  --tls                 use TLS also on loopback; http://HOST:PORT declines it elsewhere\n"   \
+    "  --ca-file FILE        use TLS, and trust these certificates instead of the system's\n"
 
 static const char call_help[] =
     "usage: leat service call NAME [COMMAND] [--raw] [--timeout TIME] [--gateways LIST] [--json]\n"
