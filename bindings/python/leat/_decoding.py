@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import bdb
+import dataclasses
+import gc
 import inspect
 import sys
+import threading
 from abc import abstractmethod
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Generic, TypeVar
 
 from ._failures import log_failure
@@ -14,28 +18,60 @@ from ._hooks import check_function, is_from_handler
 from ._service import Command, Context, Service
 
 T = TypeVar("T")
+CONTAINERS = list, tuple, dict
+# The stack of a second try. json.loads takes less than 250 bytes for a bracket.
+STACK_BYTES, STACK_BYTES_PER_BYTE = 16 << 20, 512
 
 
 class InvalidCommand(Exception):
     """DecodingService.decode() raises it to reject a command with this text, which must be deterministic."""
 
 
-def _depends_on_process(error: BaseException, outer: BaseException | None) -> bool:
-    """Whether another process might have decoded the command. A parser may have wrapped such an error. `outer` is
-    what the program was handling when it began to serve."""
-    chain = [error]
+def _causes(error: BaseException) -> list[BaseException]:
+    """With the error itself, since a parser may have wrapped another. They end before what the program was handling
+    when it began to serve."""
+    chain, outer = [error], sys.exception()
     for link in chain:
-        if (isinstance(link, (MemoryError, ImportError, SystemError, KeyboardInterrupt, bdb.BdbQuit)) or
-                (isinstance(link, OSError) and link.errno is not None) or is_from_handler(link)):
-            return True
         cause = link.__cause__ or link.__context__
         if cause and cause is not outer and not any(cause is known for known in chain):
             chain.append(cause)
-    return False
+    return chain
+
+
+def _depends_on_process(error: BaseException) -> bool:
+    """Whether another process might have decoded the command."""
+    return (isinstance(error, (MemoryError, ImportError, SystemError, KeyboardInterrupt, bdb.BdbQuit)) or
+            (isinstance(error, OSError) and error.errno is not None) or is_from_handler(error))
+
+
+def _decode_again(decode: Callable[[Command, int], T], command: Command, version: int) -> Future[T]:
+    """The recursion limit also counts the frames of the code that serves, which vary. A new thread's are fixed.
+    From Python 3.14 on, C code recurses until its stack ends, at a depth that differs between processes. So this
+    thread has room for any nesting that the command can hold."""
+    former = threading.stack_size(STACK_BYTES + STACK_BYTES_PER_BYTE * len(command.value))
+    with ThreadPoolExecutor(1) as pool:
+        try:
+            return pool.submit(decode, command, version)
+        finally:
+            threading.stack_size(former)
+
+
+def _is_deeper(decoded: object, limit: int) -> bool:
+    """Whether its lists, tuples and dicts are nested beyond the limit."""
+    if dataclasses.is_dataclass(decoded):
+        decoded = [getattr(decoded, field.name, None) for field in dataclasses.fields(decoded)]
+    level, seen = [decoded], set[int]()
+    for _ in range(limit + 1):
+        containers = {id(each): each for each in level if isinstance(each, CONTAINERS) and id(each) not in seen}
+        if not containers:
+            return False
+        seen.update(containers)
+        level = gc.get_referents(*containers.values())
+    return True
 
 
 def _reject(error: Exception, context: Context) -> None:
-    if _depends_on_process(error, sys.exception()):
+    if any(map(_depends_on_process, _causes(error))):
         raise error
     if isinstance(error, InvalidCommand):
         return context.reject(str(error))
@@ -77,12 +113,18 @@ class DecodingService(Service, Generic[T]):
         except Exception as error:
             failure = error
         else:
-            return self.execute(decoded, context)
-        if isinstance(failure, RecursionError):
-            # The limit also counts the frames below this one, which vary. Those of a new thread are fewer, and fixed.
-            with ThreadPoolExecutor(1) as pool:
-                again = pool.submit(self.decode, command, context.version)
+            return self.__execute_if_shallow(decoded, command, context)
+        causes = _causes(failure)
+        if any(isinstance(each, RecursionError) for each in causes) and not any(map(_depends_on_process, causes)):
+            again = _decode_again(self.decode, command, context.version)
             if not isinstance(second := again.exception(), Exception):
-                return self.execute(again.result(), context)
+                return self.__execute_if_shallow(again.result(), command, context)
             failure = second
         _reject(failure, context)
+
+    def __execute_if_shallow(self, decoded: T, command: Command, context: Context) -> None:
+        """Copying, printing or pickling a value recurses, with up to three frames for a level."""
+        limit = sys.getrecursionlimit() // 4
+        if len(command.value) > limit and _is_deeper(decoded, limit):
+            return _reject(RecursionError(f"the decoded command has more than {limit} levels"), context)
+        self.execute(decoded, context)

@@ -2,11 +2,14 @@
 """Async methods, and exceptions that must not end a server. Needs the service "echo" at $LEAT_SOCKET."""
 import asyncio
 import bdb
+import copy
 import errno
 import functools
 import json
+import pickle
 import signal
 import sys
+import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -192,6 +195,33 @@ class Decoding(unittest.TestCase):
         except ImportError:
             with self.assertLogs("leat"):
                 self.assertRaises(leat.Rejected, harness.call, b"x")
+
+    def test_no_nesting_stops_a_process_or_depends_on_its_stack(self) -> None:
+        def wrapping(command: leat.Command, _: int) -> int:
+            try:
+                return len(json.loads(command.value))
+            except RecursionError as error:
+                raise leat.InvalidCommand("too deep") from error
+
+        def verdicts() -> list[str]:
+            return [verdict(each, 40_000) for each in (lambda command, _: len(json.loads(command.value)), wrapping)]
+
+        def verdict(decode: Any, depth: int, **methods: Any) -> str:
+            try:
+                return repr(Harness(decoding(decode, **methods)).call(b"[" * depth + b"]" * depth))
+            except leat.Rejected:
+                return "rejected"
+        self.addCleanup(threading.stack_size, threading.stack_size())
+        found = []
+        with self.assertLogs("leat"):
+            for stack_bytes in 2 << 20, 64 << 20:
+                threading.stack_size(stack_bytes)
+                with ThreadPoolExecutor(1) as pool:
+                    found.append(pool.submit(verdicts).result())
+            self.assertEqual([verdict(lambda command, _: json.loads(command.value), depth,
+                                      execute=lambda _, value, context: pickle.dumps(copy.deepcopy(value)))
+                              for depth in (250, 251, 900, 40_000)], ["b''"] + ["rejected"] * 3)
+        self.assertEqual(found[0], found[1])
 
     def test_only_the_base_class_registers_decode_and_it_must_be_callable(self) -> None:
         self.assertEqual(Harness(having(decode=raising(ValueError()))).call(b""), b"")

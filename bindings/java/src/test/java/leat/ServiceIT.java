@@ -165,6 +165,22 @@ public final class ServiceIT {
         }
     }
 
+    /** Each zero opens a level, and another byte must end them. */
+    private static int nested(ByteBuffer command) {
+        int value = command.get();
+        return value == 0 ? nested(command) : value;
+    }
+
+    @Test
+    public void noNestingOfACommandStopsItsProcess() {
+        byte[] deep = new byte[900_000];
+        try (var harness = new Harness<>(() -> new Decoding((command, version) -> nested(command)))) {
+            assertTrue(rejection(harness, deep).contains("the command is malformed"));
+            deep[deep.length - 1] = 2;
+            assertArrayEquals(new byte[] {3}, harness.call(deep));
+        }
+    }
+
     @Test
     public void aCommandItsEventAndItsReplyAllocateNothing() {
         int count = 30_000;
