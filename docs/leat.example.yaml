@@ -131,9 +131,6 @@ raft:
   # worker that spins waits four times its longest stall of the last minute, up to this. 0ms turns
   # it off.
   patience: 100ms
-  # After a power cut, a replica may be unable to rule out that it lost its newest journal record.
-  # An election that needs its vote waits this long for the absent nodes. 0ms: it does not wait.
-  recovery_wait: 30s
   # Bytes in flight to a follower: at least twice the largest entry plus 256KiB, and at most a
   # quarter of the arena. [16MiB]
   window: 4MiB

@@ -98,15 +98,19 @@ static int command_damage(struct node_worker *worker, struct node_command *comma
                           struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    if (!core->damaged)
+    if (!core->damaged && !core->uncertain)
         return command_explain(
             command, LEAT_EINVAL,
-            "log %u is not damaged on this node: use a node whose 'leat status' shows it as "
-            "damaged",
+            "log %u is neither damaged nor uncertain on this node: use a node that 'leat health' "
+            "names",
             log->id);
+    if (!core->damaged && leat_core_reachable_leader(core) != LEAT_CORE_NOBODY)
+        return command_explain(command, LEAT_EINVAL,
+                               "log %u has a leader, which ends this replica's uncertainty",
+                               log->id);
     /* It may have lost CONFIG frames, and would then elect with voters that have long left. */
     const struct log_placement *placement = &log->group.placement;
-    if (worker->peers.directory.feature_level != 0 &&
+    if (core->damaged && worker->peers.directory.feature_level != 0 &&
         log->group.config.version < placement->version)
         return command_explain(
             command, LEAT_EINVAL,

@@ -33,7 +33,7 @@ void core_follow(struct leat_core *core, uint32_t term, uint8_t leader, uint64_t
     }
     if (leader != LEAT_CORE_NOBODY) {
         core->leaderless_terms = 0;
-        core->recovery_deadline_ns = 0;
+        core->awaits_absent = false;
     }
     core_set_role(core, LEAT_FOLLOWER);
     core->role_changed = true;
@@ -149,6 +149,8 @@ __attribute__((noinline)) static void core_take_message(struct leat_core *core,
     LEAT_ASSERT(message->from != core->config.self && message->to == core->config.self);
     if (!members_is_addressed(core, message)) {
         core->counters.stale_messages++;
+        if (message->kind == LEAT_MESSAGE_VOTE_REQUEST && core_accept_incarnations(core, message))
+            election_refuse_for_other_name(core, message);
         return;
     }
     if (!core_accept_incarnations(core, message))
@@ -267,7 +269,9 @@ __attribute__((always_inline)) inline void leat_core_step(struct leat_core *core
     case LEAT_INPUT_DAMAGE_ACCEPT:
         core->damage_ended = core->damage_ended || core->damaged;
         core->counters.damage_accepted += core->damaged;
-        core->damaged = false;
+        core->counters.uncertainty_accepted += core->uncertain;
+        core->notices |= core->uncertain ? LEAT_NOTICE_CERTAIN : 0;
+        core->damaged = core->uncertain = false;
         break;
     case LEAT_INPUT_BASE:
         LEAT_ASSERT(input->position >= core->base_pos && input->position <= core->commit_d);

@@ -122,6 +122,7 @@ bool election_may_campaign(const struct leat_core *core);
 void election_tick(struct leat_core *core);
 void election_campaign(struct leat_core *core, bool transfer);
 void election_vote_request(struct leat_core *core, const struct leat_message *message);
+void election_refuse_for_other_name(struct leat_core *core, const struct leat_message *request);
 void election_vote_reply(struct leat_core *core, const struct leat_message *message);
 void election_vote_persisted(struct leat_core *core);
 void election_emit(struct leat_core *core, struct leat_core_effects *effects);

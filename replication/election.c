@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Elections: Raft section 5.2 and 5.4.1 with pre-vote (thesis 9.6) and check-quorum (6.2), votes
- * by (last run's term, M) on both sides (W1), amnesiacs (W5). Tests: tests/replication/.
+ * by (last run's term, M) on both sides (W1), amnesiacs (W5), uncertain replicas (U1).
+ * Tests: tests/replication/.
  */
 #include "core_private.h"
 
-#define LEADERLESS_TERMS_FREE   2u
-#define LEADERLESS_TERMS_MAX    (LEADERLESS_TERMS_FREE + 4u)
-#define RECOVERY_STALE_TIMEOUTS 64u /* more than the longest pause between two attempts */
+#define LEADERLESS_TERMS_FREE 2u
+#define LEADERLESS_TERMS_MAX  (LEADERLESS_TERMS_FREE + 4u)
 
 static uint64_t core_random(struct leat_core *core)
 {
@@ -85,6 +85,7 @@ static void election_clear_votes(struct leat_core *core)
         core->peers[i].vote_amnesiac = false;
         core->peers[i].vote_uncertain = false;
     }
+    core->unnamed_learners = 0;
     core->request++;
     core->candidacy_ns = core->now_ns;
     core->votes_asked_ns = 0;
@@ -138,26 +139,17 @@ static bool election_is_won(const struct leat_core *core, bool *ret_by_amnesiacs
 }
 
 /* U1: the majority needs a voter that may have lost acknowledged appends, and some member has not
- * granted. That member may hold the only other copy. */
-static bool election_is_uncertain(const struct leat_core *core)
-{
-    struct vote_sets votes = election_votes(core);
-    return !quorum_is_met(core, votes.granted & ~votes.uncertain) &&
-           !quorum_is_unanimous(core, votes.granted);
-}
-
+ * granted. That member may hold the only other copy, so no time limit ends the wait. */
 static bool election_awaits_absent(struct leat_core *core)
 {
-    if (!election_is_uncertain(core))
+    struct vote_sets votes = election_votes(core);
+    if (quorum_is_met(core, votes.granted & ~votes.uncertain) ||
+        quorum_is_unanimous(core, votes.granted | core->unnamed_learners))
         return false;
-    /* A wait that ended long ago belonged to an earlier attempt, whose majority went away. */
-    uint64_t stale_ns =
-        core->recovery_deadline_ns + RECOVERY_STALE_TIMEOUTS * core->config.election_max_ns;
-    if (core->recovery_deadline_ns == 0 || core->now_ns > stale_ns) {
-        core->recovery_deadline_ns = core->now_ns + core->config.recovery_wait_ns;
+    if (!core->awaits_absent)
         core->notices |= LEAT_NOTICE_WAITING;
-    }
-    return core->now_ns < core->recovery_deadline_ns;
+    core->awaits_absent = true;
+    return true;
 }
 
 static void election_try_win(struct leat_core *core)
@@ -169,10 +161,6 @@ static void election_try_win(struct leat_core *core)
     if (core->role == LEAT_PRE_CANDIDATE) {
         election_campaign(core, false);
         return;
-    }
-    if (election_is_uncertain(core)) {
-        core->notices |= LEAT_NOTICE_WAITED;
-        core->counters.won_without_absent++;
     }
     if (by_amnesiacs) {
         core->won_by_amnesiacs = true;
@@ -291,20 +279,37 @@ static bool election_log_is_up_to_date(const struct leat_core *core,
                                                 core->claim_term, core->claim_end));
 }
 
-static void election_reply(struct leat_core *core, const struct leat_message *request, bool granted,
-                           uint64_t after_vote)
+static struct leat_core_peer *election_owe_reply(struct leat_core *core,
+                                                 const struct leat_message *request)
 {
     struct leat_core_peer *peer = &core->peers[request->from];
     peer->owes_vote_reply = true;
     core->owed |= member_bit(request->from);
     peer->vote_reply_name = request->from_name;
     peer->vote_reply_request = request->request;
+    peer->vote_reply_after = 0;
+    peer->vote_reply_flags = request->flags & LEAT_MESSAGE_PRE;
+    return peer;
+}
+
+static void election_reply(struct leat_core *core, const struct leat_message *request, bool granted,
+                           uint64_t after_vote)
+{
+    struct leat_core_peer *peer = election_owe_reply(core, request);
     peer->vote_reply_after = after_vote;
     peer->vote_reply_term = granted ? request->term : core->term;
-    peer->vote_reply_flags =
-        (uint8_t)((request->flags & LEAT_MESSAGE_PRE) | (granted ? LEAT_MESSAGE_GRANTED : 0) |
-                  (core->amnesiac ? LEAT_MESSAGE_AMNESIAC : 0) |
-                  (core->uncertain ? LEAT_MESSAGE_DAMAGED : 0));
+    peer->vote_reply_flags |= (uint8_t)((granted ? LEAT_MESSAGE_GRANTED : 0) |
+                                        (core->amnesiac ? LEAT_MESSAGE_AMNESIAC : 0) |
+                                        (core->uncertain ? LEAT_MESSAGE_DAMAGED : 0));
+}
+
+/* U1: a learner of log 0 learns its name from log 0, and so only from a leader. Until then it
+ * refuses under its former name, and the candidate need not wait for it. The refusal has a term
+ * that does not disturb the candidate, and changes nothing here (MB6). */
+void election_refuse_for_other_name(struct leat_core *core, const struct leat_message *request)
+{
+    if (!core->peers[request->from].owes_vote_reply && request->term > 0)
+        election_owe_reply(core, request)->vote_reply_term = request->term - 1;
 }
 
 /* EL3: the candidate that has this vote may have won, and its first heartbeat be in flight. */
@@ -373,8 +378,10 @@ __attribute__((noinline)) void election_vote_reply(struct leat_core *core,
         return;
     }
     uint32_t asked_term = pre ? core->term + 1 : core->term;
-    if (core->role != (pre ? LEAT_PRE_CANDIDATE : LEAT_CANDIDATE) ||
-        reply->request != core->request || reply->from_name != peer->name ||
+    bool is_asking = core->role == (pre ? LEAT_PRE_CANDIDATE : LEAT_CANDIDATE);
+    if (is_asking && reply->from_name != peer->name && reply->request == core->request)
+        core->unnamed_learners |= core->learners & member_bit(reply->from);
+    if (!is_asking || reply->request != core->request || reply->from_name != peer->name ||
         ((reply->flags & LEAT_MESSAGE_GRANTED) && reply->term != asked_term)) {
         core->counters.stale_messages++;
         return;

@@ -46,7 +46,7 @@ void leader_begin(struct leat_core *core)
     core->leader = core->config.self;
     core->counters.elections_won++;
     core->leaderless_terms = 0;
-    core->recovery_deadline_ns = 0;
+    core->awaits_absent = false;
     core->clear_at = core->memory_pos; /* U1: from here on, its own log is the cluster's */
     core->append_term_due = true;
     core->term_end = 0;

@@ -532,7 +532,8 @@ resumes the wait.
 	racks allow. Otherwise it lists the problems and exits with 1. *--json* prints _healthy_, the
 	arrays of node ids _down_, _disk_full_, _disk_stuck_ and _unreported_, and the arrays of logs
 	_leaderless_, _stalled_, _blocked_, _restoring_, _under_replicated_, _behind_, _damaged_,
-	_backlog_, _uncompacted_, _objects_lost_ and _crowded_.
+	_backlog_, _uncompacted_, _objects_lost_ and _crowded_. If an election waits after a power cut,
+	its entry of _leaderless_ has the node ids _awaited_ and _uncertain_.
 	The arrays _cut_links_, _slow_links_, _lossy_links_ and _small_mtu_links_ list links, each with
 	its two _nodes_.
 	The array _services_ has the problems of services, each with _name_, _problem_ and _text_.
@@ -626,9 +627,9 @@ resumes the wait.
 *transfer* _LOG_ [*--to* _NODE_]
 	Transfers the log's leadership.
 
-*amnesia accept* _LOG_, *damage accept* _LOG_
-	Lets a log elect a leader after a majority lost its memory, or lets a corrupt replica vote and
-	lead again. Run them on the replica's node, as the node's user or root. They print the position
+*amnesia accept* _LOG_, *damage accept* _LOG_, *damage accept --all*
+	Lets a log elect a leader after a majority lost its memory, or lets a corrupt or uncertain replica vote and
+	lead again. *--all* takes every log for which *health* names this node as uncertain. Run them on the replica's node, as the node's user or root. They print the position
 	from which records may be lost, and exit with 1 if the replica has lost nothing.
 	troubleshooting.md says when to use them.
 

@@ -106,7 +106,6 @@ tokens.
 	*election_timeout*: the range from which a follower draws its timeout.++
 *heartbeat*: the heartbeat interval.++
 *patience*: the election grace period, for a worker that does not spin or has recently stalled.++
-*recovery_wait*: how long an election waits for absent nodes if it needs a replica that may have lost its newest appends.++
 *window*: the bytes that a leader may have in flight to a follower.
 
 *sessions*

@@ -40,7 +40,7 @@ asked. It returns 0 once the committed log has no such session. Users may close 
 Closing another user's needs the right to administer the log.
 
 *leat_amnesia_accept* lets a log continue although replicas lost their memory.
-*leat_damage_accept* lets a replica that lost acknowledged data vote and lead again. Both can lose
+*leat_damage_accept* lets a replica that lost acknowledged data, or may have, vote and lead again. Both can lose
 records.
 
 Transfers and both accept functions need the node's user or root. A log's owner may also trim it.

@@ -121,8 +121,6 @@ static const struct config_key config_keys[] = {
      DEFAULTS(30 * MS, 1 * MS)},
     {"raft", "patience", CONFIG_TIME, false, FIELD(patience_ns), BOUNDS(0, 60 * S),
      DEFAULTS(100 * MS, 100 * MS)},
-    {"raft", "recovery_wait", CONFIG_TIME, false, FIELD(recovery_wait_ns), BOUNDS(0, 86400 * S),
-     DEFAULTS(30 * S, 30 * S)},
     {"raft", "window", CONFIG_SIZE, false, FIELD(window_bytes), BOUNDS(64 * KIB, 1 * GIB),
      DEFAULTS(4 * MIB, 16 * MIB)},
 

@@ -200,6 +200,8 @@ static cJSON *view_log_json(const struct node_status *status, uint32_t index,
     add(object, "preferred_leader", placement->leader_id);
     add_ids(object, "damaged", catalogue,
             view_flagged(status, log, LEAT_REPLICA_DAMAGED) & holders);
+    add_ids(object, "uncertain", catalogue,
+            view_flagged(status, log, LEAT_REPLICA_UNCERTAIN) & holders);
     add_ids(object, "behind", catalogue, view_flagged(status, log, LEAT_REPLICA_BEHIND) & holders);
     uint64_t leads = leader >= 0 ? node_bit((unsigned)leader) : 0;
     cJSON_AddBoolToObject(object, "stalled",

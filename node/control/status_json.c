@@ -170,7 +170,7 @@ static cJSON *status_log_json(const struct node_status *status, const struct nod
     add(counters, "elections", log->core.elections);
     add(counters, "elections_won", log->core.elections_won);
     add(counters, "won_by_amnesiacs", log->core.won_by_amnesiacs);
-    add(counters, "won_without_absent", log->core.won_without_absent);
+    add(counters, "won_without_absent", log->core.uncertainty_accepted);
     add(counters, "amnesia_accepted", log->core.amnesia_accepted);
     add(counters, "damage_accepted", log->core.damage_accepted);
     add(counters, "amnesia_cleared", log->core.amnesia_cleared);

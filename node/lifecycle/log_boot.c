@@ -152,7 +152,6 @@ static void boot_core(struct node_log *log, const struct boot_walk *walk,
                             ? config->window_bytes
                             : log->arena.arena_bytes / 4,
         .seed = ((uint64_t)config->node_id << 32 | log->id) * 0x9e3779b97f4a7c15ULL,
-        .recovery_wait_ns = config->recovery_wait_ns,
         .cache_segment_bytes = log_is_cache(log) ? log->shape.segment_bytes : 0,
         .rebuild_bytes_per_s = config->placement.rebuild_bytes_per_s,
     };

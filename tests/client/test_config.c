@@ -299,8 +299,7 @@ static const struct mistake mistakes[] = {
      "storage"},
     {9, "raft: {hartbeat: 30ms}", 0,
      "unknown key 'hartbeat' in raft (did you mean 'heartbeat'?), expected one of "
-     "election_timeout, heartbeat, patience, "
-     "recovery_wait, window"},
+     "election_timeout, heartbeat, patience, window"},
     {11, "[a, b]: 1", 0, "unknown key a list"},
     {2, "node: two", 0, "node is 'two', expected a whole number"},
     {2, "node: [2]", 0, "node is a list, expected a whole number"},

@@ -36,9 +36,14 @@ def commands_work(release, cluster):
     check(not wrong, "\n".join(wrong))
 
 
+def upgraded(config):
+    """The changelog's upgrade steps for a node's file."""
+    return config.replace("  recovery_wait: 30s\n", "")
+
+
 def configurations_work(release, cluster):
     """All are valid, and the one for a single node serves."""
-    texts = {path.name: path.read_text(encoding="utf-8") for path in (release / "config").iterdir()}
+    texts = {path.name: upgraded(path.read_text(encoding="utf-8")) for path in (release / "config").iterdir()}
     example = texts["leat.example.yaml"]
     check(len(texts) >= 3, f"{list(texts)}")
     if release.name == "b7d519a":

@@ -9,7 +9,7 @@
 #include "replication/core.h"
 
 #define ELECTION_NS 150000000ull
-#define WAIT_NS     (20 * ELECTION_NS)
+#define YEAR_NS     (365ull * 86400 * 1000000000)
 #define INCARNATION 10u
 #define TERM        3u
 #define COMMIT_POS  600u
@@ -28,8 +28,7 @@ static void boot(uint8_t member_count, bool uncertain)
                                             .election_min_ns = ELECTION_NS,
                                             .election_max_ns = 2 * ELECTION_NS,
                                             .retransmit_ns = 20000000,
-                                            .window_bytes = 1u << 20,
-                                            .recovery_wait_ns = WAIT_NS};
+                                            .window_bytes = 1u << 20};
     now_ns = 1000000000;
     notices = 0;
     const struct leat_core_boot found = {.now_ns = now_ns,
@@ -93,7 +92,7 @@ static bool wins(const unsigned *answers, uint8_t count)
     return core.role == LEAT_LEADER;
 }
 
-static void an_uncertain_majority_waits_and_then_warns(void **state)
+static void an_uncertain_majority_waits_without_a_limit(void **state)
 {
     (void)state;
     for (unsigned own = 0; own < 2; own++) {
@@ -101,23 +100,62 @@ static void an_uncertain_majority_waits_and_then_warns(void **state)
         boot(3, own);
         assert_false(wins(answers, 1));
         assert_int_equal(notices, LEAT_NOTICE_WAITING);
+        notices = 0;
+        for (uint64_t pause_ns = 1; pause_ns < YEAR_NS; pause_ns += pause_ns / 8 + 1) {
+            now_ns += pause_ns;
+            assert_false(wins(answers, 1));
+        }
         assert_int_equal(core.term, TERM);
-        uint64_t began_ns = now_ns;
-        while (!wins(answers, 1))
-            assert_true(now_ns < began_ns + WAIT_NS);
-        assert_true(now_ns >= began_ns + WAIT_NS);
-        assert_true(notices & LEAT_NOTICE_WAITED);
-        assert_int_equal(core.counters.won_without_absent, 1);
+        assert_int_equal(notices, 0);
     }
 }
 
-static void a_much_later_attempt_waits_again(void **state)
+static void an_operator_ends_the_wait(void **state)
 {
     (void)state;
     boot(3, true);
     assert_false(wins((const unsigned[]){GRANTS}, 1));
-    now_ns += 1000 * WAIT_NS;
-    assert_false(wins((const unsigned[]){GRANTS}, 1));
+    leat_core_step(&core,
+                   &(struct leat_core_input){.kind = LEAT_INPUT_DAMAGE_ACCEPT, .now_ns = now_ns});
+    assert_true(wins((const unsigned[]){GRANTS}, 1));
+    assert_true(notices & LEAT_NOTICE_CERTAIN);
+    assert_int_equal(core.counters.uncertainty_accepted, 1);
+}
+
+/* Member 1 answers under the name 0. Only a learner's answer may count under another name. */
+static void a_learner_under_its_former_name_is_not_awaited(void **state)
+{
+    struct leat_core_members members = {
+        .voters = 1, .voter_count = 1, .learners = 2, .learner_count = 1, .names = {[1] = 7}};
+    (void)state;
+    boot(1, true);
+    leat_core_set_members(&core, &members);
+    assert_false(wins(NULL, 0));
+    assert_true(wins((const unsigned[]){DENIES}, 1));
+
+    members = (struct leat_core_members){.voters = 7, .voter_count = 3, .names = {[2] = 7}};
+    boot(3, true);
+    leat_core_set_members(&core, &members);
+    assert_false(wins((const unsigned[]){GRANTS, DENIES}, 2));
+}
+
+static void a_request_for_another_name_is_refused(void **state)
+{
+    (void)state;
+    boot(3, false);
+    receive((struct leat_message){.kind = LEAT_MESSAGE_VOTE_REQUEST,
+                                  .from = 1,
+                                  .to_name = 7,
+                                  .term = TERM + 5,
+                                  .last_term = TERM + 4,
+                                  .request = 9},
+            NULL);
+    assert_int_equal(effects.message_count, 1);
+    assert_int_equal(effects.messages[0].kind, LEAT_MESSAGE_VOTE_REPLY);
+    assert_int_equal(effects.messages[0].flags, 0);
+    assert_int_equal(effects.messages[0].request, 9);
+    assert_int_equal(core.term, TERM);
+    assert_int_equal(core.voted_for, LEAT_CORE_NOBODY);
 }
 
 static void a_member_that_denies_does_not_end_the_wait(void **state)
@@ -132,10 +170,8 @@ static void all_members_or_a_certain_majority_do_not_wait(void **state)
     (void)state;
     boot(3, true);
     assert_true(wins((const unsigned[]){UNCERTAIN, UNCERTAIN}, 2));
-    assert_false(notices & LEAT_NOTICE_WAITED);
     boot(5, true);
     assert_true(wins((const unsigned[]){GRANTS, GRANTS, GRANTS}, 3));
-    assert_false(notices & LEAT_NOTICE_WAITED);
     boot(1, true);
     assert_true(wins(NULL, 0));
 }
@@ -224,10 +260,12 @@ static void uncommitted_data_and_unknown_terms_are_no_contradiction(void **state
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_uncertain_majority_waits_and_then_warns),
+        cmocka_unit_test(an_uncertain_majority_waits_without_a_limit),
+        cmocka_unit_test(an_operator_ends_the_wait),
+        cmocka_unit_test(a_learner_under_its_former_name_is_not_awaited),
+        cmocka_unit_test(a_request_for_another_name_is_refused),
         cmocka_unit_test(a_member_that_denies_does_not_end_the_wait),
         cmocka_unit_test(all_members_or_a_certain_majority_do_not_wait),
-        cmocka_unit_test(a_much_later_attempt_waits_again),
         cmocka_unit_test(a_leader_ends_the_uncertainty),
         cmocka_unit_test(a_leader_without_committed_data_is_not_followed),
         cmocka_unit_test(uncommitted_data_and_unknown_terms_are_no_contradiction),

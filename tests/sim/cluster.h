@@ -46,7 +46,7 @@ struct sim_cluster {
     uint64_t starts, fences;
     bool ends;            /* who is down stays down */
     uint64_t refiled_ns;  /* when the operator last restarted a node with new addresses */
-    uint64_t accepted_ns; /* when the operator last accepted amnesia; 0: never */
+    uint64_t accepted_ns; /* when the operator last accepted a loss; 0: never */
 };
 extern struct sim_cluster cluster;
 

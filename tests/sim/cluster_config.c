@@ -66,11 +66,6 @@ void cluster_configure(struct sim_node *node, unsigned number)
     config->election_max_ns = 2 * draw.election_ms * SIM_MS;
     config->heartbeat_ns = draw.heartbeat_ms * SIM_MS;
     config->patience_ns = draw.rack_timers ? RACK_PATIENCE_NS : 2 * config->election_max_ns;
-    /* Where acknowledged records can be lost, the wait lasts until all nodes are back. A new log's
-     * wait can follow that of log 0, and both must fit into the time to converge. */
-    bool loses = draw.rot_ms > 0 && draw.lost_file_ppm + draw.lost_newest_ppm > 0;
-    config->recovery_wait_ns =
-        (loses ? draw.safety_ms + DRAW_RETURN_MS : draw.recovery_wait_ms) * SIM_MS;
     config->window_bytes = draw.window_kib << 10;
     config->session_ttl_ns = draw.session_s * SIM_S;
     config->clock_step_after_ns = 2 * SIM_S;

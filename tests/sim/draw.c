@@ -268,7 +268,6 @@ static void draw_beside(void)
         draw.lost_file_ppm = maybe_of(STREAM_LATER, is_short, 50000, 500000);
         draw.lost_newest_ppm = maybe_of(STREAM_LATER, is_short, 50000, 500000);
     }
-    draw.recovery_wait_ms = maybe_of(STREAM_LATER, true, 10, 3000);
     draw.bad_link_ms = maybe_of(STREAM_LINKS, true, 100, 3000);
     draw.passing_ms = maybe_of(STREAM_PASSING, is_short, 100, 3000);
     draw.mistake_ppm = maybe_of(STREAM_STARTS, true, 10000, 500000);

@@ -13,7 +13,6 @@
 #include <stdio.h>
 
 #define DRAW_FAULTS_MS_MAX 10000u /* of safety_ms, unless a scene sets it */
-#define DRAW_RETURN_MS     15000u /* after the faults, for all nodes to come back */
 
 /* X(name, what it is). Names that end in _ms are times or, of faults, means between two of them (0:
  * none); _ppm: chances of a million. */
@@ -111,7 +110,6 @@
     X(rollback_ms, "a copy is made of the disk of one of these, or an older one put back")         \
     X(lost_file_ppm, "changed bits that are a missing segment file instead")                       \
     X(lost_newest_ppm, "changed bits that are the loss of a journal's newest records instead")     \
-    X(recovery_wait_ms, "raft.recovery_wait")                                                      \
     X(beyond, "every disk may be hurt: right or halted is owed")                                   \
     X(misdirect_ppm, "writes of a segment of the minority that may be hurt that land elsewhere, "  \
                      "or half as often nowhere; an eighth as many of its journal, either")         \

@@ -36,9 +36,6 @@
 #define STEP_NS     (10 * SIM_MS)
 #define QUIET       8u /* least election timeouts */
 
-_Static_assert((DRAW_FAULTS_MS_MAX + DRAW_RETURN_MS) * SIM_MS * 2 + 10 * SIM_S <= CONVERGE_NS,
-               "a new log's recovery wait can follow that of log 0, and moves follow both");
-
 /* True: it came to be within `most_ns`. */
 static bool run_until(bool (*done)(const char **ret_why), uint64_t most_ns, const char **ret_why)
 {
@@ -184,24 +181,12 @@ static void create_logs(void)
 }
 
 static bool halted;
-static bool has_topic_waited;
-
-/* A node creates a topic's logs when log 0 has a leader. Their raft.recovery_wait then follows that
- * of log 0, and a run in which one was seen gets that much more time. */
-static bool converged_beside_topics(const char **ret_why)
-{
-    has_topic_waited |= draw.stream_ms > 0 && check_later_log_awaits_absent();
-    return converged(ret_why);
-}
 
 static bool converges(const char *which)
 {
     const char *why = "";
-    has_topic_waited = false;
-    bool has_converged = run_until(converged_beside_topics, CONVERGE_NS, &why);
-    if (!has_converged && !world.failed && has_topic_waited)
-        has_converged = run_until(converged, cluster.nodes[0].config.recovery_wait_ns, &why);
-    /* raft.recovery_wait begins again when the operator restarts a node or accepts amnesia. */
+    bool has_converged = run_until(converged, CONVERGE_NS, &why);
+    /* The time begins again when the operator restarts a node or accepts a loss. */
     uint64_t helped_ns =
         cluster.refiled_ns > cluster.accepted_ns ? cluster.refiled_ns : cluster.accepted_ns;
     if (!has_converged && !world.failed && helped_ns != 0 && helped_ns + CONVERGE_NS > world.now_ns)
@@ -361,6 +346,13 @@ static void run_load(void)
         world_run(world.now_ns + draw.safety_ms * SIM_MS);
 }
 
+/* Convergence does not wait for these logs, whose election may need the operator. */
+static bool passing_logs_are_audited(const char **ret_why)
+{
+    check_leaderless();
+    return passing_is_audited(ret_why);
+}
+
 static void run_phases(void)
 {
     const char *why = "";
@@ -431,9 +423,7 @@ static void run_phases(void)
     if (!readers_finish(&why) && !world.failed)
         world_fail("L1", "the logs of a healed cluster cannot be read: %s", why);
     passing_audit_begin();
-    /* Convergence does not wait for these logs, whose election may take raft.recovery_wait. */
-    if (!run_until(passing_is_audited, READ_NS + cluster.nodes[0].config.recovery_wait_ns, &why) &&
-        !world.failed)
+    if (!run_until(passing_logs_are_audited, CONVERGE_NS, &why) && !world.failed)
         world_fail("L1", "a healed cluster is asked for its logs, and %s", why);
     if (!run_until(expulsion_is_complete, READ_NS, &why) && !world.failed)
         world_fail("MB15", "%s", why);

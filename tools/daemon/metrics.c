@@ -98,7 +98,7 @@ static const struct metric log_metrics[] = {
     {"leat_log_retransmits_total", "counters", "retransmits", "Retransmissions to followers."},
     {"leat_log_rollbacks_total", "counters", "rollbacks", "Rollbacks of replicated records."},
     {"leat_log_repairs_total", "counters", "repairs", "Repairs of this replica."},
-    {"leat_log_risky_elections_total", "counters", "won_without_absent", "Elections that may have lost acknowledged appends."},
+    {"leat_log_risky_elections_total", "counters", "won_without_absent", "Times that an operator let an uncertain replica vote."},
 };
 /* clang-format on */
 

@@ -386,6 +386,7 @@ enum leat_wire_replica_flag {
     LEAT_REPLICA_LOCKED = 16, /* the sender leads the log, and its appends wait for a transaction */
     LEAT_REPLICA_UNSTORED = 32,     /* the sender leads the log, and its uploads are late */
     LEAT_REPLICA_OBJECTS_LOST = 64, /* likewise, and the object store lacks segments of it */
+    LEAT_REPLICA_UNCERTAIN = 128,   /* the sender's own may have lost its newest appends (U1) */
 };
 
 struct leat_wire_replica {

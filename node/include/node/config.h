@@ -89,7 +89,6 @@ struct leat_config {
     uint64_t election_max_ns;
     uint64_t heartbeat_ns;
     uint64_t patience_ns;      /* the most that absence.c waits for a silent peer; 0: off */
-    uint64_t recovery_wait_ns; /* of an election that needs an uncertain replica (U1) */
     uint64_t window_bytes;
     uint64_t session_ttl_ns;
     uint64_t clock_step_after_ns;

@@ -68,6 +68,8 @@ uint32_t reports_own_flags(const struct node_log *log)
     if (core->damaged || core->diverged ||
         leat_storage_damaged_segments(log->env->storage, log->index) > 0)
         flags |= LEAT_REPLICA_DAMAGED;
+    if (core->uncertain)
+        flags |= LEAT_REPLICA_UNCERTAIN;
     if (core->is_voter && (core->durable_pos < report_due_pos(log) || log->stand_in.cache ||
                            (follows && (!core->reconciled || core->amnesiac || core->uncertain))))
         flags |= LEAT_REPLICA_BEHIND;

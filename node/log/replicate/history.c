@@ -40,18 +40,11 @@ void history_withdraw(struct node_log *log)
 
 void history_take_notices(struct node_log *log, unsigned notices)
 {
-    uint64_t wait_ms = log->env->config->recovery_wait_ns / 1000000;
     if (notices & LEAT_NOTICE_WAITING)
         logger_line(log->env->out, LEAT_LOG_WARNING,
-                    "log %u: the election needs a replica that may have lost its newest appends; "
-                    "waiting up to %" PRIu64 " ms (raft.recovery_wait) for the other nodes",
-                    log->id, wait_ms);
-    if (notices & LEAT_NOTICE_WAITED)
-        logger_line(log->env->out, LEAT_LOG_WARNING,
-                    "log %u: elected without the absent nodes after %" PRIu64
-                    " ms (raft.recovery_wait): acknowledged appends from offset %" PRIu64
-                    " on may be lost",
-                    log->id, wait_ms, log->chain.next_offset);
+                    "log %u: the election needs a replica that may have lost its newest appends, "
+                    "and waits for all other replicas; see 'leat health'",
+                    log->id);
     if (notices & LEAT_NOTICE_CERTAIN)
         leat_storage_drop_uncertainty(log->env->storage, log->index);
     if (notices & LEAT_NOTICE_DIVERGED) {

@@ -67,7 +67,6 @@ struct leat_core_config {
     bool caller_resends;    /* instead, a peer that is heard only gets an APPEND with a request */
     uint64_t window_bytes;  /* sent and not acknowledged, per peer */
     uint64_t seed;          /* of the jitter; differs per node and log */
-    uint64_t recovery_wait_ns;    /* for all members, in an election that needs an uncertain one */
     uint64_t rebuild_bytes_per_s; /* of a learner's catch-up; 0: no limit */
     uint64_t cache_segment_bytes; /* not 0: a tail cache, which has no disk */
 };
@@ -133,7 +132,7 @@ enum leat_input_kind {
     LEAT_INPUT_CUT_SETTLED,    /* cut epoch `sequence`: nothing covers the range any more */
     LEAT_INPUT_TRANSFER,       /* hand leadership to `peer`; `sequence`: ns beyond the usual wait */
     LEAT_INPUT_AMNESIA_ACCEPT, /* the operator accepts that replicated appends may be lost */
-    LEAT_INPUT_DAMAGE_ACCEPT,  /* and that what this replica had, and has no more, may be */
+    LEAT_INPUT_DAMAGE_ACCEPT,  /* and that what this replica has lost, or may have lost, may be */
     LEAT_INPUT_BASE,           /* the log was trimmed: `position` is the lowest held */
     LEAT_INPUT_DIVERGED,       /* the caller proved that committed data contradicts the leader */
 };
@@ -141,7 +140,6 @@ enum leat_input_kind {
 /* Rare events, as bits of leat_core_effects.notices. */
 enum leat_core_notice {
     LEAT_NOTICE_WAITING = 1,  /* an election began to wait for the other members (U1) */
-    LEAT_NOTICE_WAITED = 2,   /* it was won without them: acknowledged appends may be lost */
     LEAT_NOTICE_CERTAIN = 4,  /* journal that the replica is no longer uncertain */
     LEAT_NOTICE_DIVERGED = 8, /* journal that, and stop serving the log (U2) */
     LEAT_NOTICE_RENAMED = 16, /* the new name is in use: set the members again */
@@ -246,7 +244,7 @@ struct leat_core_counters {
     uint64_t elections;
     uint64_t elections_won;
     uint64_t won_by_amnesiacs;
-    uint64_t won_without_absent; /* LEAT_NOTICE_WAITED */
+    uint64_t uncertainty_accepted;
     uint64_t amnesia_accepted;
     uint64_t damage_accepted;
     uint64_t amnesia_cleared;
@@ -341,12 +339,13 @@ struct leat_core {
 
     /* timers */
     uint64_t election_deadline_ns;
-    uint64_t leader_heard_ns;      /* 0: never in this term */
-    uint64_t candidacy_ns;         /* when its own began, or when it voted for another */
-    uint64_t recovery_deadline_ns; /* end of the wait of U1; 0: no election waits */
-    uint8_t leaderless_terms;      /* in a row, up to a limit */
-    bool is_candidacy_open;        /* it has campaigned in this term, and followed nobody since */
+    uint64_t leader_heard_ns; /* 0: never in this term */
+    uint64_t candidacy_ns;    /* when its own began, or when it voted for another */
+    bool awaits_absent;       /* an election has waited by U1 since the last leader */
+    uint8_t leaderless_terms; /* in a row, up to a limit */
+    bool is_candidacy_open;   /* it has campaigned in this term, and followed nobody since */
     uint64_t votes_asked_ns;
+    uint64_t unnamed_learners; /* in this round, they have answered under another name */
     uint64_t own_vote_seq;
     uint64_t request;
 

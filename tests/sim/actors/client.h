@@ -58,6 +58,7 @@ enum operator_wish {
     OPERATOR_TAIL,
     OPERATOR_CLOSE_SESSION,
     OPERATOR_ACCEPT_AMNESIA,
+    OPERATOR_ACCEPT_UNCERTAINTY,
 };
 /* A process of its own on a host; it gives up when the node does not answer. */
 void operator_wish(enum operator_wish wish, unsigned node, uint32_t log, uint64_t argument);

@@ -126,6 +126,8 @@ static void *operator_main(void *context)
             leat_transfer(socket, wish->log, (uint32_t)wish->argument, NULL, 0) == LEAT_OK;
     else if (wish->wish == OPERATOR_ACCEPT_AMNESIA)
         (void)leat_amnesia_accept(socket, wish->log, NULL, 0);
+    else if (wish->wish == OPERATOR_ACCEPT_UNCERTAINTY)
+        (void)leat_damage_accept(socket, wish->log, NULL, 0);
     else if (wish->wish == OPERATOR_CLOSE_SESSION)
         close_session(socket, wish);
     else if (wish->wish == OPERATOR_TRIM)

@@ -223,7 +223,4 @@ void check_stuck_end(unsigned node);
 void check_quiet_begin(void);
 void check_quiet_end(unsigned cut_off);
 
-/* U1: the election of a log that is not one of the run's own is in its raft.recovery_wait. */
-bool check_later_log_awaits_absent(void);
-
 #endif

@@ -31,20 +31,6 @@ const struct node_log *check_log_of(unsigned node, uint32_t log)
     return NULL;
 }
 
-bool check_later_log_awaits_absent(void)
-{
-    for (unsigned i = 0; i < cluster.count * draw.workers; i++) {
-        const struct node_worker *worker = check_workers[i / draw.workers][i % draw.workers];
-        for (uint32_t j = 0; worker && j < worker->logs.count; j++) {
-            const struct node_log *log = worker->logs.all[j];
-            if (log && log->id > draw.logs && log->core.leader == LEAT_CORE_NOBODY &&
-                log->core.now_ns < log->core.recovery_deadline_ns)
-                return true;
-        }
-    }
-    return false;
-}
-
 /* ---- disks ---- */
 
 /* PR9: who was met with one disk is not heard with another. */

@@ -332,11 +332,13 @@ void check_stuck_end(unsigned node)
 /* ---- an operator's part ---- */
 
 static uint64_t led_ns[LEDGER_LOGS_MAX]; /* when the log was last seen to have a leader */
+static uint64_t looked_ns;               /* when the operator last looked for uncertain replicas */
 
 void check_healed(void)
 {
     for (uint32_t id = 0; id < LEDGER_LOGS_MAX; id++)
         led_ns[id] = world.now_ns;
+    looked_ns = world.now_ns;
 }
 
 static bool anyone_is_hurt(void)
@@ -375,28 +377,37 @@ static bool amnesiacs_elect(uint32_t id)
     return true;
 }
 
-/* U1: an uncertain election waits for every member, up to raft.recovery_wait. A learner that has
- * not heard of its name yet cannot answer. */
-static bool election_awaits_a_newcomer(uint32_t id)
+/* U1: an election that needs an uncertain replica awaits every member. If one cannot help, the
+ * operator accepts the uncertainty, but only where the disk has in truth lost nothing. So every
+ * acknowledged record must still survive. While all nodes are well, the operator does nothing. */
+static void accept_uncertainty(void)
 {
-    const struct leat_log_config *config;
-    bool waits = false, lacks_name = false;
-    for (unsigned index = 0; (config = configs_in_play(id, index)); index++) {
-        for (unsigned i = 0; i < config->count; i++) {
-            const struct replica *replica = &check_replicas[configs_host(config, i)][id];
-            const struct leat_core *core = replica->log ? &replica->log->core : NULL;
-            lacks_name |= !core || replica->name != config->replicas[i].name;
-            waits |= core && core->now_ns < core->recovery_deadline_ns;
+    if (world.now_ns - looked_ns < ACCEPT_NS / 2 || !anyone_is_hurt())
+        return;
+    looked_ns = world.now_ns;
+    for (unsigned i = 0; i < cluster.count * draw.workers; i++) {
+        const struct sim_node *node = &cluster.nodes[i / draw.workers];
+        const struct node_worker *worker = check_workers[i / draw.workers][i % draw.workers];
+        if (!worker || node->away || node->lost || node->host.hurt)
+            continue;
+        for (uint32_t j = 0; j < worker->logs.count; j++) {
+            const struct node_log *log = worker->logs.all[j];
+            if (!log || !log->core.uncertain || log->core.damaged ||
+                log->core.leader != LEAT_CORE_NOBODY)
+                continue;
+            world_trace("node %u is told to accept its uncertainty of log %u",
+                        node->host.number + 1, log->id);
+            cluster.accepted_ns = world.now_ns;
+            operator_wish(OPERATOR_ACCEPT_UNCERTAINTY, node->host.number, log->id, 0);
         }
     }
-    return waits && lacks_name;
 }
 
 /* A majority that lost its memory elects by itself (W5). Fewer, and one that is gone or claims what
  * no other has, leave a log without a leader until somebody decides: so an operator does. */
 static void accept_amnesia(uint32_t id)
 {
-    if (amnesiacs_elect(id) || election_awaits_a_newcomer(id))
+    if (amnesiacs_elect(id))
         return;
     if (!anyone_is_hurt() && !runs_are_full(id)) {
         if (anyone_is_young()) /* where links are slow, a split vote takes that long */
@@ -419,6 +430,7 @@ static void accept_amnesia(uint32_t id)
 void check_leaderless(void)
 {
     unsigned leader;
+    accept_uncertainty();
     for (uint32_t id = 0; id <= draw.logs; id++) {
         if (!check_log_exists(id) || check_leader(id, &leader))
             led_ns[id] = world.now_ns;

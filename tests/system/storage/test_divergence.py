@@ -2,23 +2,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """Replicas never diverge silently: lost journal records, uncertain elections, and diverged replicas."""
 import glob
+import json
 import os
 import struct
 import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, check, read_file, run_tests, wait_for, write_file
+from cluster import LEAT, check, run_tests, wait_for
 from members import lead
 from replicas import (SMALL, append, inspect, journal_records, leat, lines, must, overwrite, tail, wait_for_records,
                       zero_journal_from)
 
 WITNESS_MAGIC = struct.pack("<I", 0x4e544957)
-
-
-def set_recovery_wait(node, wait):
-    text = read_file(node.config)
-    write_file(node.config, text.replace("raft: {", f"raft: {{recovery_wait: {wait}, "))
 
 
 def witnessed_record(node):
@@ -55,7 +51,6 @@ def damaged_replica_elects_nobody(cluster, data):
     done = leat("verify", a.data)
     check(done.returncode == 5 and b"newest records are missing" in done.stderr, f"verify: {done.stderr}")
     for node in (a, c):
-        set_recovery_wait(node, "0ms")
         node.start()
     check(a.now()["damaged"], f"node 1 is not damaged: {a.now()}")
     a.power_cut()  # the damage is remembered
@@ -124,19 +119,42 @@ def torn_record_waits_for_the_absent(cluster):
     remove_witness(a)
     flip_newest_record(a)
     for node in (a, c):
-        set_recovery_wait(node, "1h")
         node.start()
     check(a.now()["uncertain"] and not a.now()["damaged"], f"node 1: {a.now()}")
     a.power_cut()  # its first record has replaced the torn one
     a.start()
     check(a.now()["uncertain"], f"node 1 forgot that it is uncertain: {a.now()}")
     wait_for(lambda: a.says("log 1: the election needs a replica"), "the election to wait")
+    line = (b"log 1, default: it awaits node 2, which may have the only copy of its newest records; "
+            b"to give up what may be lost, run 'leat damage accept --all' on node 1\n")
+    for node in (a, c):
+        wait_for(lambda: line in leat("health", "--socket", node.socket).stdout, "health to name node 2")
+    done = leat("damage", "accept", "--all", "--socket", c.socket)
+    check(done.returncode == 1 and b"no election waits because of this node" in done.stderr, f"node 3: {done}")
     check(cluster.find_leader() is None, "the election did not wait")
     b.start()
     for node in cluster.nodes:
         wait_for_records(node, early + late)
     wait_for(lambda: not a.now()["uncertain"], "node 1 to be certain")
-    check(not any(node.says("elected without") for node in cluster.nodes), "a warning without a cause")
+
+
+def torn_records_everywhere_need_no_operator(cluster):
+    """Each journal ends with a record that was being written."""
+    cluster.start()
+    data = append(cluster.nodes[0], lines("early", 10))
+    cluster.level()
+    for node in cluster.nodes:
+        node.power_cut()
+    for node in cluster.nodes:
+        newest = journal_records(node)[-1]
+        overwrite(os.path.join(node.data, "w0", "journal"), newest["at"] + newest["bytes"],
+                  lambda old: bytes(len(old)), 4096)
+    for node in cluster.nodes[:2]:
+        node.start()
+        check(node.now()["uncertain"], f"node {node.id}: {node.now()}")
+    cluster.nodes[2].start()
+    cluster.nodes[2].answer()
+    wait_for_records(cluster.nodes[0], data + append(cluster.nodes[2], b"later\n"))
 
 
 def zeros_without_a_witness_wait_for_the_absent(cluster):
@@ -147,7 +165,6 @@ def zeros_without_a_witness_wait_for_the_absent(cluster):
     zero_journal_from(a, records[len(records) // 2])
     check(b"uncertain" in leat("verify", a.data).stderr, "verify does not warn")
     for node in (a, c):
-        set_recovery_wait(node, "1h")
         node.start()
     wait_for(lambda: a.says("log 1: the election needs a replica"), "the election to wait")
     check(cluster.find_leader() is None, "the election did not wait")
@@ -160,7 +177,6 @@ def intact_journal_does_not_wait(cluster):
     a, _, c = cluster.nodes
     early, late = append_on_two_and_cut_power(cluster, 3000)
     for node in (a, c):
-        set_recovery_wait(node, "1h")
         node.start()
     wait_for_records(c, early + late)
 
@@ -173,11 +189,17 @@ def lose_acknowledged_records(cluster):
     end = next(entry for entry in inspect(a, "--journal") if entry["kind"] == "entry" and entry["end"] > 100000)
     zero_journal_from(a, next(record for record in journal_records(a) if record["record"] == end["record"]))
     for node in (a, c):
-        set_recovery_wait(node, "300ms")
         node.start()
-    leader = cluster.leader()
-    wait_for(lambda: leader.says("log 1: elected without the absent nodes"), "the warning")
-    check(leader.now()["counters"]["won_without_absent"] == 1, f"not counted: {leader.now()}")
+        node.answer()
+
+    def awaited():
+        findings = json.loads(leat("health", "--json", "--socket", a.socket).stdout)["leaderless"]
+        return [(finding["log"], finding.get("awaited"), finding.get("uncertain")) for finding in findings]
+
+    wait_for(lambda: awaited() == [(0, [2], [1]), (1, [2], [1])], "both elections to await node 2")
+    check(b"accepted for 2 logs" in must("damage", "accept", "--all", "--socket", a.socket), "not both logs")
+    cluster.leader()
+    check(a.now()["counters"]["won_without_absent"] == 1, f"not counted: {a.now()}")
     append(a, b"another history\n")
     kept = tail(a).stdout
     check(kept.startswith(early) and len(kept) < len(early + late), "nothing was lost")
@@ -258,6 +280,7 @@ if __name__ == "__main__":
         ("an election that needs a torn journal waits for the absent node", torn_record_waits_for_the_absent, SMALL),
         ("zeroed records that nothing reveals make the election wait", zeros_without_a_witness_wait_for_the_absent,
          SMALL),
+        ("torn records on all nodes need no operator", torn_records_everywhere_need_no_operator, SMALL),
         ("an election after a plain power cut does not wait", intact_journal_does_not_wait, SMALL),
         ("a diverged replica stops serving and is rebuilt", diverged_replica_stops_and_is_rebuilt, SMALL),
         ("divergence is found below the runs that the leader knows", divergence_below_the_leaders_runs, SMALL),

@@ -8,6 +8,8 @@
 #include <string.h>
 
 #include "common/leat_cli.h"
+#include "common/leat_view.h"
+#include "node/leat_health.h"
 #include "node/node.h"
 #include "service/commands.h"
 #include "common/founding_level.h"
@@ -33,15 +35,19 @@ static const char amnesia_help[] =
     "  leat amnesia accept orders\n";
 
 static const char damage_help[] =
-    "usage: leat damage accept LOG [--json] [--socket PATH | --config FILE]\n"
+    "usage: leat damage accept {LOG | --all} [--json] [--socket PATH | --config FILE]\n"
     "\n"
-    "Lets this node's corrupt replica of LOG (DAMAGED in leat status) vote and lead again.\n"
-    "Records that the replica acknowledged and no longer has may be lost, even durable ones.\n"
-    "Use it only if the log has no leader and no other replica can repair this one. The node\n"
-    "counts and logs the event.\n"
+    "Lets this node's replica of LOG vote and lead again, although it is corrupt (DAMAGED in\n"
+    "leat status) or may have lost its newest appends (UNCERTAIN). Records that the replica\n"
+    "acknowledged and no longer has may be lost, even durable ones. Use it only if the log has\n"
+    "no leader, and the node that has those records will not return. The node counts and logs\n"
+    "the event.\n"
     "\n"
-    "example:\n"
-    "  leat damage accept orders\n";
+    "  --all  every log for which leat health names this node as uncertain\n"
+    "\n"
+    "examples:\n"
+    "  leat damage accept orders\n"
+    "  leat damage accept --all\n";
 
 static const char fence_help[] =
     "usage: leat fence LOG EPOCH [--timeout TIME] [--json] [--socket PATH | --config FILE]\n"
@@ -92,22 +98,62 @@ int cli_transfer(int count, char **arguments)
     return cli_operated(&common, rc, explanation);
 }
 
-/* "amnesia accept LOG", "damage accept LOG" */
+/* A power cut makes all logs of a worker uncertain at once. */
+static int accept_all_uncertain(const struct cli_common *common)
+{
+    cJSON *view = NULL;
+    int exit_code = cli_view(common, &view), rc = LEAT_OK;
+    if (exit_code != CLI_OK)
+        return exit_code;
+    cJSON *report = cli_health_report(view);
+    const cJSON *finding;
+    char explanation[512] = "";
+    unsigned count = 0;
+    cJSON_ArrayForEach(finding, cJSON_GetObjectItemCaseSensitive(report, "leaderless"))
+    {
+        struct cli_ids uncertain = cli_ids_of(finding, "uncertain");
+        if (rc != LEAT_OK || !cli_ids_has(&uncertain, (uint32_t)cli_json_number(view, "node_id")))
+            continue;
+        rc = leat_damage_accept(common->socket, (uint32_t)cli_json_number(finding, "log"),
+                                explanation, sizeof(explanation));
+        count++;
+    }
+    cJSON_Delete(report);
+    cJSON_Delete(view);
+    if (count == 0)
+        return cli_fail(CLI_FAILED, LEAT_EINVAL,
+                        "damage: no election waits because of this node: see 'leat health'");
+    if (rc == LEAT_OK)
+        snprintf(explanation, sizeof(explanation),
+                 "accepted for %u log%s: the newest appends may be lost; the node's log has the "
+                 "positions",
+                 count, count == 1 ? "" : "s");
+    return cli_operated(common, rc, explanation);
+}
+
+/* "amnesia accept LOG", "damage accept LOG", "damage accept --all" */
 static int accept_loss(const char *name, const char *help, int count, char **arguments,
                        int accept(const char *, uint32_t, char *, size_t))
 {
     struct cli_common common = {.name = name, .help = help};
     const char *option = NULL;
     char explanation[512] = "";
+    bool all = false;
     uint32_t log;
-    const struct cli_option options[] = {{"log", CLI_TEXT, &option, NULL}};
-    int exit_code = cli_read(&common, options, 1, count, arguments);
+    const struct cli_option options[] = {{"log", CLI_TEXT, &option, NULL},
+                                         {"all", CLI_FLAG, &all, NULL}};
+    int exit_code =
+        cli_read(&common, options, accept == leat_damage_accept ? 2 : 1, count, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count == 0 || strcmp(common.operands[0], "accept") != 0)
         return cli_usage(&common, "expected 'accept LOG'");
     common.operands++;
     common.operand_count--;
+    if (all && (option || common.operand_count > 0))
+        return cli_usage(&common, "expected a log or --all, not both");
+    if (all)
+        return accept_all_uncertain(&common);
     exit_code = cli_only_log(&common, option, false, &log);
     if (exit_code != CLI_OK)
         return exit_code;

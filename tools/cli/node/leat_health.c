@@ -35,7 +35,7 @@ static const char help[] =
     "  lossy-link        a link loses many datagrams\n"
     "  small-mtu         a link no longer carries datagrams of net.mtu bytes\n"
     "  unreported        a node has not reported its state since it started\n"
-    "  leaderless        a log has no leader\n"
+    "  leaderless        a log has no leader; it may await a node after a power cut\n"
     "  stalled           a log's appends do not commit, or too few of its replicas can write\n"
     "  blocked           a log's appends or tail queries wait for an undecided transaction\n"
     "  restoring         a log takes no appends until leat restore has finished it;\n"
@@ -91,11 +91,30 @@ static void put_nothing(const cJSON *finding, FILE *out)
     (void)finding, (void)out;
 }
 
-static void put_nodes(const cJSON *finding, FILE *out)
+static void put_node_list(const char *before, const struct cli_ids *ids, FILE *out)
 {
     char text[CLI_IDS_TEXT_BYTES];
+    fprintf(out, "%s node%s %s", before, ids->count > 1 ? "s" : "", cli_ids_text(ids, text));
+}
+
+static void put_nodes(const cJSON *finding, FILE *out)
+{
     struct cli_ids ids = cli_ids_of(finding, "nodes");
-    fprintf(out, ": on node%s %s", ids.count > 1 ? "s" : "", cli_ids_text(&ids, text));
+    put_node_list(": on", &ids, out);
+}
+
+static void put_leaderless(const cJSON *finding, FILE *out)
+{
+    struct cli_ids awaited = cli_ids_of(finding, "awaited");
+    struct cli_ids uncertain = cli_ids_of(finding, "uncertain");
+    if (uncertain.count == 0)
+        return;
+    if (awaited.count > 0) {
+        put_node_list(": it awaits", &awaited, out);
+        fprintf(out, ", which may have the only copy of its newest records");
+    }
+    fprintf(out, "; to give up what may be lost, run 'leat damage accept --all'");
+    put_node_list(" on", &uncertain, out);
 }
 
 static void put_stalled(const cJSON *finding, FILE *out)
@@ -154,7 +173,7 @@ static const struct problem problems[] = {
     {"lossy_links", "lossy-link", put_link, true},
     {"small_mtu_links", "small-mtu", put_link, true},
     {"unreported", "unreported", NULL, true},
-    {"leaderless", "leaderless", put_nothing, false},
+    {"leaderless", "leaderless", put_leaderless, false},
     {"stalled", "stalled", put_stalled, true},
     {"blocked", "blocked", put_blocked, true},
     {"restoring", "restoring", put_nothing, true},
@@ -237,6 +256,23 @@ static void link_check(cJSON *report, const cJSON *link, const struct nodes *nod
     }
 }
 
+/* U1: a majority runs. If it needs an uncertain replica, the election waits for all the others. */
+static void log_check_election(cJSON *finding, const cJSON *log, const struct nodes *nodes)
+{
+    struct cli_ids members = cli_ids_of(log, "replicas"), target = cli_ids_of(log, "target");
+    struct cli_ids uncertain = cli_ids_of(log, "uncertain");
+    uncertain = ids_without(&uncertain, &nodes->down);
+    if (uncertain.count == 0)
+        return;
+    target = ids_without(&target, &members);
+    for (unsigned i = 0; i < target.count; i++)
+        cli_ids_add(&members, target.ids[i]);
+    struct cli_ids live = ids_without(&members, &nodes->down);
+    struct cli_ids awaited = ids_without(&members, &live);
+    cli_ids_put(finding, "awaited", &awaited);
+    cli_ids_put(finding, "uncertain", &uncertain);
+}
+
 static void log_check_appends(cJSON *report, const cJSON *log, const struct nodes *nodes)
 {
     struct cli_ids replicas = cli_ids_of(log, "replicas");
@@ -246,7 +282,9 @@ static void log_check_appends(cJSON *report, const cJSON *log, const struct node
     unsigned needed = replicas.count / 2 + 1;
     /* A leader needs a moment to notice that it has lost its majority. */
     if (leader == 0 || cli_ids_has(&nodes->down, leader) || live.count < needed) {
-        finding_add(report, "leaderless", log);
+        cJSON *finding = finding_add(report, "leaderless", log);
+        if (live.count >= needed)
+            log_check_election(finding, log, nodes);
     } else if (writable.count < needed || cli_json_number(log, "stalled")) {
         cJSON *finding = finding_add(report, "stalled", log);
         cli_ids_put(finding, "writable", &writable);
