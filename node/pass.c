@@ -402,6 +402,7 @@ static void pass_begin(struct node_worker *worker)
     }
     worker->env.stamp_ns =
         leat_cluster_clock_time(&worker->peers.clock, worker->env.now_ns, wall_ns);
+    worker->env.stamp_is_old = true;
     worker->env.realtime_ns = worker->env.stamp_ns != 0 ? worker->env.stamp_ns : wall_ns;
     if (worker->env.now_ns - before_ns >= worker->env.config->election_min_ns / 2 &&
         worker->passes > 0)

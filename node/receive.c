@@ -419,6 +419,7 @@ static bool pass_receive_burst(struct node_worker *worker, unsigned *work)
     bool awaits_more = false;
     if (count == 0)
         return false;
+    worker->env.stamp_is_old = true;
     if (count == LEAT_PORT_BURST_MAX)
         worker->peers.monitor.backlog_ns = worker->env.now_ns;
     for (unsigned i = 0; i < count && !worker->fatal; i++) {

@@ -51,6 +51,7 @@ struct node_env {
     struct node_logger *out; /* the log for people */
     uint32_t number;         /* of the node's workers: it hosts the logs id % worker_count */
     uint8_t self;            /* member index */
+    bool stamp_is_old;       /* an append may have been submitted since stamp_ns was read */
     bool clock_is_pending;   /* cluster time is not set yet: appends wait */
     bool draining;           /* SIGTERM: no new appends */
     bool is_expelled;        /* MB15: it serves no client, and sends only CONFLICTs */

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "dataplane/clock.h"
 #include "logs.h"
 #include "replication/quorum.h"
 #include "topics.h"
@@ -216,6 +217,22 @@ static bool frame_is_timed(const struct node_log *log, unsigned type)
            ((LOG_UNTIMED_TYPES >> type & 1) == 0 && !log_is_being_restored(log));
 }
 
+/* A worker can lose its core within a pass, so the clock is read after an append was taken. All
+ * appends that were taken together share the reading. */
+static uint64_t log_stamp_ns(const struct node_log *log)
+{
+    struct node_env *env = log->env;
+    if (!env->stamp_is_old)
+        return env->stamp_ns;
+    uint64_t wall_ns = leat_clock_realtime_ns();
+    env->stamp_is_old = false;
+    env->stamp_ns = leat_cluster_clock_time(&log->peers->clock, env->now_ns, wall_ns);
+    if (env->stamp_ns != wall_ns) /* cluster time runs on the monotonic clock, or the pause was long */
+        env->stamp_ns =
+            leat_cluster_clock_time(&log->peers->clock, leat_clock_monotonic_ns(), wall_ns);
+    return env->stamp_ns;
+}
+
 void log_seal(struct node_log *log, uint32_t type_flags, uint32_t session, uint64_t sequence,
               const void *payload, uint32_t payload_bytes)
 {
@@ -231,7 +248,7 @@ void log_seal(struct node_log *log, uint32_t type_flags, uint32_t session, uint6
         .sequence = sequence,
     };
     /* log time never goes back; a BASE frame's is the prefix's */
-    if (frame_is_timed(log, type) && log->env->stamp_ns > frame.time_ns)
+    if (frame_is_timed(log, type) && log_stamp_ns(log) > frame.time_ns)
         frame.time_ns = log->env->stamp_ns;
     if (type == LEAT_FRAME_TERM)
         frame.term = log->core.term;

@@ -207,6 +207,7 @@ void clients_take_guest(struct client_table *clients, uint32_t home, struct node
     LEAT_ASSERT(guest); /* as many places as connections */
     clients_visit(clients, (uint32_t)(guest - clients->all));
     slot.home_slot = home_slot;
+    clients->env->stamp_is_old = true;
     completion.error = client_admit(clients, guest, log_id, &slot);
     if (completion.error != LEAT_OK)
         handover_ended(clients, guest, home_slot, &completion);
@@ -315,6 +316,7 @@ __attribute__((noinline)) static int client_take_all(struct client_table *client
         return -1;
     int taken = 0;
     uint32_t previous_log = 0;
+    clients->env->stamp_is_old = true;
     while (client->taken != tail && taken < (int)clients->records &&
            client->slot_next - client->slot_first + (client->completion_tail - head) <
                rings->completion_count) {

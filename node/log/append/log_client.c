@@ -217,6 +217,7 @@ static int restore_append(struct node_log *log, uint32_t session, const struct n
     /* A refusal must not move the log's time past the records that are still to be restored. */
     log->env->stamp_ns =
         append->kind != LEAT_RING_ORIGIN && refused.error == LEAT_OK ? append->condition : 0;
+    log->env->stamp_is_old = false;
     if (refused.error != LEAT_OK)
         rc = log_append(log, LEAT_FRAME_REFUSED, session, append->sequence, &refused,
                         sizeof(refused));
@@ -229,6 +230,7 @@ static int restore_append(struct node_log *log, uint32_t session, const struct n
     else
         rc = log_append_record(log, append_flags(append), session, append);
     log->env->stamp_ns = stamp_ns;
+    log->env->stamp_is_old = true;
     return rc;
 }
 

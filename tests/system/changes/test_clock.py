@@ -262,6 +262,27 @@ def every_trim_is_logged(cluster):
           len(node.lines_with("trimmed to position 2097152, by the operator")) == 1, node.last_lines(10))
 
 
+def stamps_follow_submissions(cluster):
+    """The leader loses its core after each reading of the clock. Each record holds a time before its submission."""
+    WallClock(cluster.nodes[0])
+    cluster.nodes[0].enter.append("LEAT_WALL_PAUSE=1")
+    cluster.start()
+    lead(cluster.nodes[0], "default", 1)
+    writers = [subprocess.Popen([LEAT, "append", "--quiet", "--socket", node.socket], stdin=subprocess.PIPE, bufsize=0)
+               for node in cluster.nodes[:2]]
+    cluster.helpers.extend(writers)
+    for _ in range(300):
+        for writer in writers:
+            writer.stdin.write(b"%d\n" % time.time_ns())
+        time.sleep(0.0005)  # paces the load
+    for writer in writers:
+        writer.stdin.close()
+        check(writer.wait(60) == 0, "an append failed")
+    stored = records(cluster.nodes[0], "default")
+    early = [record for record in stored if record["time_ns"] < int(record["data"])]
+    check(len(stored) == 600 and not early, f"{len(early)} of {len(stored)} records are early: {early[:3]}")
+
+
 if __name__ == "__main__":
     QUICK = {"more": "clock: {step_after: 1s}"}
     sys.exit(run_tests([
@@ -275,5 +296,6 @@ if __name__ == "__main__":
         ("a correction of a single node's clock is followed", correction_is_followed, {"count": 1, **QUICK}),
         ("records with future timestamps expire", future_timestamps_expire, {"count": 1}),
         ("a quiet log is trimmed by age", quiet_log_is_trimmed, {}),
+        ("no record is stamped before its submission", stamps_follow_submissions, {}),
         ("every trim is logged with its reason", every_trim_is_logged, {"count": 1}),
     ]))

@@ -2,6 +2,7 @@
  *
  * Preloaded into one node by test_clock.py: shifts its CLOCK_REALTIME by the number of seconds
  * that the file $LEAT_WALL_SHIFT holds as an int64_t. The machine's clock is not touched.
+ * With $LEAT_WALL_PAUSE, the caller also loses its core for 2 ms after each reading.
  */
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -13,6 +14,7 @@
 
 static int (*next_clock_gettime)(clockid_t, struct timespec *);
 static const int64_t *shift_s;
+static const char *pauses;
 
 __attribute__((constructor)) static void wallclock_map(void)
 {
@@ -22,6 +24,7 @@ __attribute__((constructor)) static void wallclock_map(void)
         abort();
     shift_s = mmap(NULL, sizeof(*shift_s), PROT_READ, MAP_SHARED, descriptor, 0);
     close(descriptor);
+    pauses = getenv("LEAT_WALL_PAUSE");
     *(void **)&next_clock_gettime = dlsym(RTLD_NEXT, "clock_gettime");
     if (shift_s == MAP_FAILED || !next_clock_gettime)
         abort();
@@ -35,5 +38,7 @@ int clock_gettime(clockid_t clock, struct timespec *ret_time)
     int rc = next_clock_gettime(clock, ret_time);
     if (rc == 0 && clock == CLOCK_REALTIME)
         ret_time->tv_sec += __atomic_load_n(shift_s, __ATOMIC_RELAXED);
+    if (pauses && clock == CLOCK_REALTIME)
+        usleep(2000);
     return rc;
 }
