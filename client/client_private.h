@@ -266,6 +266,19 @@ static inline bool client_arena_is_deleted(const struct leat_arena_header *arena
     return __atomic_load_n(&arena->flags, __ATOMIC_ACQUIRE) & LEAT_ARENA_DELETED;
 }
 
+static inline bool client_arena_is_replaced(const struct leat_arena_header *arena)
+{
+    return __atomic_load_n(&arena->flags, __ATOMIC_ACQUIRE) & LEAT_ARENA_REPLACED;
+}
+
+/* False: the node may write to another file than this one, which was mapped in that attach. */
+static inline bool client_arena_is_current(const struct leat_client *client,
+                                           const struct leat_arena_header *arena,
+                                           uint64_t attach_count)
+{
+    return attach_count == client->attach_count && !client_arena_is_replaced(arena);
+}
+
 /* Changes when a commit position, the leadership or the count of rollbacks does. */
 static inline uint64_t client_arena_version(const struct leat_arena_header *arena)
 {

@@ -6,6 +6,7 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "arena_history.h"
 #include "base/assert.h"
@@ -39,6 +40,14 @@ static int command_log_fd(struct node_command *command, struct node_log *log)
         log->pages.older_users[command->rings->connection / 64] |=
             1ull << command->rings->connection % 64;
     int rc = log_user_verbs(log, command->user, &verbs);
+    if (rc == LEAT_OK && !(verbs & LEAT_ACCESS_READ)) /* it has changed since it was judged */
+        rc = LEAT_EAGAIN;
+    if (rc != LEAT_OK) {
+        close(command->descriptor);
+        command->descriptor = -1;
+        return rc;
+    }
+    revocation_note_reader(log, command);
     command->ret_offset = verbs;
     command->ret_position = nodes_know_chains(log) ? LEAT_CONTROL_CHAINS : 0;
     return rc;
@@ -51,6 +60,8 @@ static int command_segment_fd(struct node_worker *worker, struct node_command *c
     if (command->node_id == LEAT_CONTROL_DOUBT)
         return leat_storage_doubt(worker->env.storage, log->index, base);
     int fd = leat_storage_segment_fd(worker->env.storage, log->index, base);
+    if (fd == LEAT_EAGAIN && !command->user->operates) /* H4: that file will get later records */
+        return log_answer_from_copy(log, command);
     if (fd == LEAT_EAGAIN)
         fd = leat_storage_active_fd(worker->env.storage, log->index, command->position,
                                     &command->ret_offset);

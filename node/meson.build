@@ -20,7 +20,8 @@ node_folders = {
           'members/reconfigure.c', 'members/reports.c', 'members/symptoms.c', 'members/usage.c',
           'memory/arena.c', 'memory/dma.c',
           'memory/pager.c', 'memory/pages.c', 'memory/pages_fold.c', 'memory/pages_free.c', 'memory/pages_share.c',
-          'memory/pool.c', 'replicate/assemble.c', 'replicate/cut.c', 'replicate/gap_repair.c', 'replicate/heartbeats.c', 'replicate/history.c',
+          'memory/pool.c', 'memory/revocation.c',
+          'replicate/assemble.c', 'replicate/cut.c', 'replicate/gap_repair.c', 'replicate/heartbeats.c', 'replicate/history.c',
           'replicate/links.c', 'replicate/send.c', 'segments/catch_up.c',
           'segments/fetch_ask.c', 'segments/fetch_serve.c', 'segments/first.c',
           'segments/holds.c', 'segments/repair.c', 'segments/retention.c', 'segments/stand_in.c', 'segments/tiering.c',
@@ -35,7 +36,7 @@ node_folders = {
               'status_speeds.c', 'touch.c'],
   # apply/ and lifecycle/ see the worker too, so they are part of its archive.
   '.': ['apply/apply.c', 'lifecycle/caches.c', 'lifecycle/expulsion.c', 'lifecycle/lifecycle.c', 'lifecycle/lifecycle_place.c',
-        'lifecycle/lifecycle_stand_in.c',
+        'lifecycle/lifecycle_arenas.c', 'lifecycle/lifecycle_stand_in.c',
         'lifecycle/log_boot.c', 'lifecycle/log_life.c', 'lifecycle/mirrors.c', 'lifecycle/removed.c',
         'boot.c', 'chores.c', 'commands.c', 'format.c', 'helper.c', 'lane.c', 'node.c', 'pass.c', 'port_config.c', 'preflight.c',
         'promote.c', 'receive.c', 'recover.c', 'port_alone.c', 'rejoin.c', 'report.c', 'sleep.c', 'status.c',

@@ -407,6 +407,8 @@ static void pass_begin(struct node_worker *worker)
     if (worker->env.now_ns - before_ns >= worker->env.config->election_min_ns / 2 &&
         worker->passes > 0)
         absence_note(&worker->logs, worker->env.now_ns - before_ns);
+    if (worker->logs.revocations.count > 0)
+        revocation_step(&worker->logs, worker->commands[NODE_QUEUE_CONTROL].dismissed);
 }
 
 /* How far each busy log may be filled in this pass. Decisions of transactions take their room

@@ -218,6 +218,8 @@ void worker_port_config(const struct leat_config *config, uint32_t number,
 /* log_boot.c */
 struct node_log *log_new(struct log_table *logs);
 void log_free(struct node_log *log);
+/* The copy of its arena, or the arena that the copy has replaced, if it has one (H4). */
+void log_free_other_arena(struct node_log *log);
 /* Recovers log `index` of the worker's storage from disk and arena. */
 int log_boot(struct node_worker *worker, uint32_t index, const struct leat_uuid *boot,
              struct node_log **ret_log, char *error, unsigned error_bytes);

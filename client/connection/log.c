@@ -43,6 +43,7 @@ static int map_arena(struct leat_client *client, uint32_t log_id, uint32_t purpo
     request.node_id = purpose;
     request.position = LEAT_CONTROL_READS_ACTIVE;
     request.ring_bytes = LEAT_CONTROL_READS_FOLDED;
+    request.completion_count = LEAT_CONTROL_FOLLOWS_ARENA;
     int rc = client_ask(client, &request, &reply);
     if (rc != LEAT_OK)
         return rc;
@@ -204,8 +205,9 @@ int client_log(struct leat_client *client, uint32_t log_id, uint32_t *ret_place)
     if (log_id == 0)
         return LEAT_ENOLOG; /* the node's own */
     const struct client_log *log = client_log_find(client, log_id);
-    if (!log || (log->attach_count != client->attach_count &&
-                 (client->state == CLIENT_UP || !log->header))) {
+    if (!log || !log->header ||
+        (client->state == CLIENT_UP &&
+         !client_arena_is_current(client, log->header, log->attach_count))) {
         int rc = log_ask(client, CLIENT_ATTEMPT_LOG + log_id);
         if (rc != LEAT_OK)
             return rc;

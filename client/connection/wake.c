@@ -121,10 +121,11 @@ static int wake_attempt(void *task)
 static bool reader_has_news(const struct leat_reader *reader)
 {
     uint64_t seen_pos = reader->searched_pos != 0 ? reader->searched_pos : reader->chain.position;
-    return reader->is_at_end && (reader_commit(reader) > seen_pos ||
-                                 client_load(&reader->arena->epoch.value) != reader->epoch ||
-                                 client_arena_is_deleted(reader->arena) ||
-                                 client_arena_refusal(reader->arena) != LEAT_OK);
+    return reader->is_at_end &&
+           (reader_commit(reader) > seen_pos ||
+            client_load(&reader->arena->epoch.value) != reader->epoch ||
+            client_arena_is_deleted(reader->arena) || client_arena_is_replaced(reader->arena) ||
+            client_arena_refusal(reader->arena) != LEAT_OK);
 }
 
 static bool wake_has_unread(const struct leat_client *client)
@@ -137,6 +138,7 @@ static bool wake_has_unread(const struct leat_client *client)
         const struct client_log *log = &client->logs[i];
         if (log->watched && log->header &&
             (client_arena_version(log->header) != log->seen_version ||
+             client_arena_is_replaced(log->header) ||
              client_arena_refusal(log->header) == LEAT_EREMOVED))
             return true;
     }

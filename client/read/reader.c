@@ -441,9 +441,9 @@ static int reader_ready(struct leat_reader *reader)
     int refusal = reader->arena ? client_arena_refusal(reader->arena) : LEAT_OK;
     if (refusal != LEAT_OK)
         return refusal;
-    uint64_t attach_count = reader->attach_count;
+    const struct leat_arena_header *arena = reader->arena;
     int rc = reader_map(reader);
-    if (reader->attach_count != attach_count)
+    if (reader->arena != arena)
         walk_again(reader);
     if (rc == LEAT_OK && !reader->placed)
         rc = reader_locate(reader);
@@ -580,8 +580,9 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
     if (rc == LEAT_EAGAIN || rc == LEAT_ENONODE) {
         if (reader->placed)
             note_durable(reader);
-        reader->is_at_end = rc == LEAT_EAGAIN && reader->arena &&
-                            reader->attach_count == reader->client->attach_count;
+        reader->is_at_end =
+            rc == LEAT_EAGAIN && reader->arena &&
+            client_arena_is_current(reader->client, reader->arena, reader->attach_count);
         if (reader->is_at_end && reader->piece && reader_in_arena(reader, reader->chain.position))
             reader_leave_files(reader);
         look_after_node(reader);

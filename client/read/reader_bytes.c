@@ -61,8 +61,8 @@ int reader_map(struct leat_reader *reader)
     size_t bytes;
     unsigned verbs;
     struct leat_client *client = reader->client;
-    if (reader->arena &&
-        (client->state != CLIENT_UP || reader->attach_count == client->attach_count))
+    if (reader->arena && (client->state != CLIENT_UP ||
+                          client_arena_is_current(client, reader->arena, reader->attach_count)))
         return LEAT_OK; /* while the node is away the old mapping tells what it holds */
     int rc = client_map_arena(client, reader->log_id, 0, &arena, &bytes, &verbs);
     if (rc == LEAT_EAGAIN && reader->arena)

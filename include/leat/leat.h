@@ -442,8 +442,8 @@ LEAT_API int leat_log_configure(const char *socket, uint32_t log, uint64_t reten
 
 /* Sets what users may do who are not the log's owner: `count` grants (see LEAT_ALLOW_GRANTS) in
  * the place of all that there were. Each node goes by it as soon as it hears: who may not append
- * any more is refused at once, who may not read any more is given no further segment, but keeps
- * what is mapped. Waits, and its errors are, as of leat_log_delete, and EINVAL. */
+ * any more is refused at once, who may not read any more gets no later record, also in what it has
+ * mapped. Waits, and its errors are, as of leat_log_delete, and EINVAL. */
 LEAT_API int leat_log_allow(const char *socket, uint32_t log, const struct leat_grant *grants,
                             unsigned count, char *explanation, size_t explanation_bytes);
 
@@ -573,8 +573,9 @@ LEAT_API int leat_trim(const char *socket, uint32_t log, uint64_t position, char
 LEAT_API int leat_session_close(const char *socket, uint32_t log, const char *client,
                                 char *explanation, size_t explanation_bytes);
 
-/* The operator's word that a replica which lost what it had acknowledged as durable shall vote and
- * lead again, though that may be lost by it: for a log that no other replica can bring back. */
+/* The operator's word that a replica which lost what it had acknowledged as durable, or may have,
+ * shall vote and lead again, though that may be lost by it: for a log that no other replica can
+ * bring back. */
 LEAT_API int leat_damage_accept(const char *socket, uint32_t log, char *explanation,
                                 size_t explanation_bytes);
 

@@ -148,11 +148,12 @@ static inline bool node_may_take_place(uint32_t uid, uint32_t own, uint32_t left
 struct node_command {
     enum node_command_kind kind;
     uint32_t log_id;
-    bool evicts;      /* MIRROR_DELETE: placement.mirror_idle need not have passed */
-    bool converts;    /* MIRROR_DELETE: its clients move to another kind of copy */
-    bool needs_flat;  /* LOG: the client cannot read a folded arena */
-    bool reads_held;  /* SEGMENT: also one that is trimmed */
-    bool was_written; /* CHANGE, as a result: log 0 has a frame of this request */
+    bool evicts;        /* MIRROR_DELETE: placement.mirror_idle need not have passed */
+    bool converts;      /* MIRROR_DELETE: its clients move to another kind of copy */
+    bool needs_flat;    /* LOG: the client cannot read a folded arena */
+    bool follows_arena; /* LOG: the client maps a replaced arena's copy by itself */
+    bool reads_held;    /* SEGMENT: also one that is trimmed */
+    bool was_written;   /* CHANGE, as a result: log 0 has a frame of this request */
     uint32_t node_id;
     uint64_t position;
     uint32_t uid;                 /* NODE_ADMIN_OPERATOR: who operates */

@@ -114,6 +114,7 @@ static bool push_command(struct node_control *control, struct control_connection
     command->position = request->position;
     command->needs_flat =
         request->kind == LEAT_CONTROL_LOG && request->ring_bytes != LEAT_CONTROL_READS_FOLDED;
+    command->follows_arena = request->completion_count == LEAT_CONTROL_FOLLOWS_ARENA;
     command->reads_held = connection->user.operates && request->ring_bytes == LEAT_CONTROL_HELD;
     command->rings = connection->attached || kind == NODE_COMMAND_ATTACH ? connection->rings : NULL;
     command->change = request->change;

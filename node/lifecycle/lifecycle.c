@@ -526,6 +526,7 @@ static void *lifecycle_thread(void *context)
         life_settle(life);
         life_check_environment(life);
         life_store_expulsion(life);
+        life_replace_arenas(life);
         held_look(&life->held, leat_clock_monotonic_ns());
         if (leat_clock_monotonic_ns() < life->round_ns) {
             life_pause();
@@ -541,7 +542,7 @@ static void *lifecycle_thread(void *context)
             continue;
         }
         if (life_is_member(life))
-            atomic_store(&life->workers[0]->peers.own_standing.is_current, true);
+            life_note_current(life);
         life_tell_leader(life);
         life->has_waiters = life_has_waiters(life);
         life->left |= life_hears_of_stand_ins(life);

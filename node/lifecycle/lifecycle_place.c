@@ -151,10 +151,9 @@ static bool life_wants_cache(const struct node_lifecycle *life, const struct lif
 static void life_make_cache(struct node_log *log)
 {
     log->group.is_cache = true;
-    log_dma_close(log); /* a cache never leads */
+    log_dma_close(&log->arena); /* a cache never leads */
     log->arena.header->flags |= LEAT_ARENA_CACHE;
-    unlink(log->arena.path); /* it ends with this process */
-    snprintf(log->arena.path, sizeof(log->arena.path), "/proc/self/fd/%d", log->arena.descriptor);
+    node_arena_unlink(&log->arena);
 }
 
 void life_choose_kind(const struct node_lifecycle *life, struct node_log *log,

@@ -94,6 +94,8 @@ struct node_lifecycle {
     uint32_t wanted_workers;   /* a bit for each worker on which it found no place */
     bool has_waiters;          /* as of this round: a client waits for a mirror */
     uint32_t stand_in_changes; /* the sum of the workers' */
+    uint32_t arena_changes;    /* likewise */
+    uint64_t arenas_ns;        /* when an arena's copy is tried again; 0: none has failed */
     bool has_stand_ins;        /* one may have to be created, or freed */
     bool has_interims;         /* one may be in `running` */
     bool stored_expulsion;
@@ -133,6 +135,10 @@ struct life_slot *life_aside(const struct node_lifecycle *life, uint32_t log_id)
 bool life_aside_is_ready(const struct node_lifecycle *life, uint32_t log_id);
 /* Its command is done. True: it has failed, and is to be finished like any other. */
 bool life_settle_aside(struct node_lifecycle *life, struct life_slot *slot);
+
+/* lifecycle_arenas.c. The catalogue has caught up, which frozen arenas wait for. */
+void life_note_current(struct node_lifecycle *life);
+void life_replace_arenas(struct node_lifecycle *life);
 
 bool life_has_room(const struct node_lifecycle *life, uint64_t arena_bytes);
 bool life_has_place(const struct node_lifecycle *life, uint32_t worker);

@@ -324,11 +324,25 @@ struct node_log *log_new(struct log_table *logs)
     return log;
 }
 
+void log_free_other_arena(struct node_log *log)
+{
+    struct node_arena *other = log->replacement.other;
+    if (!other)
+        return;
+    if (other->is_copy)
+        unlink(other->path);
+    log_dma_close(other);
+    node_arena_close(other);
+    free(other);
+    log->replacement.other = NULL;
+}
+
 void log_free(struct node_log *log)
 {
     if (!log)
         return;
-    log_dma_close(log);
+    log_free_other_arena(log);
+    log_dma_close(&log->arena);
     pages_close(log);
     node_arena_close(&log->arena);
     free(log->boot);
@@ -481,7 +495,8 @@ void log_boot_serve(struct node_log *log)
     log->boot = NULL;
     if (log->pages.is_sparse)
         pages_watch(log);
-    log_dma_open(log);
+    revocation_boot(log);
+    log_dma_open(log, &log->arena);
     worker_add_log(log->table, log);
 }
 
@@ -541,6 +556,6 @@ int log_prepare(struct node_log *log, struct node_worker *worker, const struct l
     if (rc == LEAT_OK && !pages_open(log, 0, 0))
         return boot_without_pages(log, error, error_bytes);
     if (rc == LEAT_OK)
-        log_dma_open(log);
+        log_dma_open(log, &log->arena);
     return rc;
 }

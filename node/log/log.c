@@ -227,7 +227,8 @@ static uint64_t log_stamp_ns(const struct node_log *log)
     uint64_t wall_ns = leat_clock_realtime_ns();
     env->stamp_is_old = false;
     env->stamp_ns = leat_cluster_clock_time(&log->peers->clock, env->now_ns, wall_ns);
-    if (env->stamp_ns != wall_ns) /* cluster time runs on the monotonic clock, or the pause was long */
+    if (env->stamp_ns !=
+        wall_ns) /* cluster time runs on the monotonic clock, or the pause was long */
         env->stamp_ns =
             leat_cluster_clock_time(&log->peers->clock, leat_clock_monotonic_ns(), wall_ns);
     return env->stamp_ns;

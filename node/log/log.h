@@ -39,6 +39,7 @@
 #include "replication/core.h"
 #include "replication/leases.h"
 #include "replication/sessions.h"
+#include "revocation.h"
 #include "stand_in.h"
 
 #define NODE_INTERVALS_MAX LEAT_TABLE_SIZE(64u, 2u)
@@ -65,6 +66,7 @@ struct node_arena {
     uint64_t referable_bytes; /* the card may read so many before the log's end (dma.c) */
     int descriptor;           /* read-write, the worker's */
     bool is_second;           /* of a stand-in: the replica has the usual path */
+    bool is_copy;             /* it has yet to take the usual path (H4) */
     char path[320];
 };
 
@@ -305,6 +307,7 @@ struct node_log {
     struct node_term_search search;
     struct log_admission admission;
     struct log_stand_in stand_in;
+    struct log_replacement replacement;
 };
 
 /* Of log_group.unused_ns; 1: no client ever used the log. */
@@ -320,10 +323,12 @@ static inline uint8_t *log_at(const struct node_log *log, uint64_t position)
     return log->arena.bytes + (position & log->arena.ring_mask);
 }
 
-/* LG4: may the arena be written up to end_pos? Asks for more pages in time. */
+/* LG4, H4: may the arena be written up to end_pos? Asks for more pages in time. */
 static inline bool log_has_pages(struct node_log *log, uint64_t end_pos)
 {
-    return !log->pages.has_holes || end_pos <= log->pages.ask_pos || pages_admit(log, end_pos);
+    if (!log->pages.has_holes && !log->pages.is_frozen)
+        return true;
+    return (end_pos <= log->pages.ask_pos && !log->pages.is_frozen) || pages_admit(log, end_pos);
 }
 
 /* The slot of the attached client that has the session, or NODE_NO_CLIENT. */
@@ -346,6 +351,8 @@ static inline void log_clear_owners(struct node_log *log)
 
 /* log_access.c. LEAT_EAGAIN: not known just now, as for a moment after a start. */
 int log_user_verbs(struct node_log *log, const struct node_user *user, unsigned *ret_verbs);
+/* Brings log->access up to date. False: the table is being written. */
+bool log_read_access(struct node_log *log);
 /* Or LEAT_EACCESS. */
 int log_judge_access(struct node_log *log, const struct node_user *user,
                      enum leat_access_verb verb);
@@ -369,6 +376,8 @@ int node_arena_directory(const char *directory, const struct leat_uuid *node, ch
 int node_arena_open(struct node_arena *arena, const char *directory, const struct leat_uuid *node,
                     const struct leat_storage_log_info *info, const struct leat_uuid *boot,
                     bool *ret_valid, char *error, unsigned error_bytes);
+/* H4: the copy gets the header and the path, and the two change places. False: errno says why not. */
+bool node_arena_exchange(struct node_arena *arena, struct node_arena *other);
 /* Begins a new arena in the file: all state dropped, a new id. */
 void node_arena_reset(struct node_arena *arena, const struct leat_storage_log_info *info,
                       const struct leat_uuid *boot);
@@ -376,6 +385,8 @@ void node_arena_reset(struct node_arena *arena, const struct leat_storage_log_in
 void node_arena_fold(struct node_arena *arena, uint64_t base_pos);
 /* Copies the bytes in use to their own places, which are reserved. */
 void node_arena_unfold(struct node_arena *arena, uint64_t begin_pos, uint64_t end_pos);
+/* The file then ends with the last process that has it. `path` still opens it. */
+void node_arena_unlink(struct node_arena *arena);
 void node_arena_close(struct node_arena *arena);
 void node_arena_horizon(struct node_arena *arena, uint64_t end_pos);
 /* A frame begins at `position`: noted when it is its piece's first. */
@@ -536,8 +547,8 @@ void log_note_frame(struct node_log *log, uint64_t position, const struct leat_f
                     const void *payload);
 
 /* dma.c. Opening and closing block, so they run at the start or on the lifecycle thread. */
-void log_dma_open(struct node_log *log);
-void log_dma_close(struct node_log *log);
+void log_dma_open(const struct node_log *log, struct node_arena *arena);
+void log_dma_close(struct node_arena *arena);
 /* The card holds older bytes than anything else needs. Returns `held_pos`. */
 uint64_t log_dma_hold(struct node_log *log, uint64_t held_pos);
 

@@ -134,6 +134,7 @@ struct log_table {
     struct node_repair repair;
     struct fetch_table fetch;
     struct pages_table pages;
+    struct revocation_table revocations;
     struct campaign campaigns[CAMPAIGNS_MAX];
     uint64_t campaigns_full_ns; /* the last pass that found no place among them */
 
@@ -154,6 +155,19 @@ struct log_table {
     /* by connection and index: the logs that may have it among their users */
     uint64_t opened[NODE_CLIENTS_MAX][NODE_LOGS_MAX / 64];
 };
+
+/* Moves *io_index to the set's first log at or behind it. False: there is none. */
+static inline bool log_set_next(const uint64_t set[NODE_LOGS_MAX / 64], uint32_t *io_index)
+{
+    for (uint32_t index = *io_index; index < NODE_LOGS_MAX; index += 64 - index % 64) {
+        uint64_t bits = set[index / 64] >> index % 64;
+        if (bits != 0) {
+            *io_index = index + (uint32_t)__builtin_ctzll(bits);
+            return true;
+        }
+    }
+    return false;
+}
 
 /* Gives a new log its worker's state. */
 static inline void log_bind(struct node_log *log, struct log_table *logs)

@@ -75,22 +75,9 @@ __attribute__((noinline, cold)) void clients_join(struct client_table *clients,
         log_set_owner(log, session, (uint32_t)(client - clients->all));
 }
 
-/* Moves *io_index to the set's first log at or behind it. False: there is none. */
-static bool set_next(const uint64_t set[NODE_LOGS_MAX / 64], uint32_t *io_index)
-{
-    for (uint32_t index = *io_index; index < NODE_LOGS_MAX; index += 64 - index % 64) {
-        uint64_t bits = set[index / 64] >> index % 64;
-        if (bits != 0) {
-            *io_index = index + (uint32_t)__builtin_ctzll(bits);
-            return true;
-        }
-    }
-    return false;
-}
-
 static void clients_disown(struct client_table *clients, uint32_t place)
 {
-    for (uint32_t l = 0; set_next(clients->all[place].joined, &l); l++) {
+    for (uint32_t l = 0; log_set_next(clients->all[place].joined, &l); l++) {
         struct node_log *log = clients->logs->all[l];
         for (uint32_t s = 1; log && s <= log->owner_count; s++) {
             if (log_owner(log, s) == place)
@@ -222,7 +209,7 @@ static void clients_leave_logs(struct client_table *clients, const struct node_r
 {
     uint64_t bit = 1ull << rings->connection % 64;
     uint64_t *opened = clients->logs->opened[rings->connection];
-    for (uint32_t l = 0; set_next(opened, &l); l++) {
+    for (uint32_t l = 0; log_set_next(opened, &l); l++) {
         opened[l / 64] &= ~(1ull << l % 64);
         struct node_log *log = clients->logs->all[l];
         if (!log || !(log->group.users[rings->connection / 64] & bit))
@@ -235,7 +222,7 @@ static void clients_leave_logs(struct client_table *clients, const struct node_r
 
 static void client_clear(struct node_client *client)
 {
-    for (uint32_t l = 0; set_next(client->joined, &l); l++)
+    for (uint32_t l = 0; log_set_next(client->joined, &l); l++)
         client->logs[l] = (struct client_log){0};
     leat_clear_changes(client->joined, sizeof(client->joined));
     leat_clear_changes(client, offsetof(struct node_client, logs));

@@ -52,7 +52,11 @@ void leat_storage_move_ring(struct leat_storage *storage, uint32_t index, uint8_
                             uint64_t ring_bytes)
 {
     struct log *log = &storage->logs[index];
-    LEAT_ASSERT(log->is_sparse && ring_bytes % log->shape.segment_bytes == 0);
+    LEAT_ASSERT(ring_bytes % log->shape.segment_bytes == 0);
+    LEAT_ASSERT(log->is_sparse || !leat_storage_reads_arena(storage, index));
+    if (log->arena_buffer != LEAT_DISK_NO_BUFFER)
+        leat_disk_release_buffer(storage->disk, log->arena_buffer);
+    log->arena_buffer = LEAT_DISK_NO_BUFFER;
     log->arena = bytes;
     log->ring_bytes = ring_bytes;
 }

@@ -270,6 +270,15 @@ static const struct field leat_arena_header_fields[] = {
     F(leat_arena_header, fold, "0, or 1 + the base of the segment whose place all use (version 4)"),
     F(leat_arena_header, may_fold, "1: every client that has mapped the file knows fold"),
     F(leat_arena_header, history, "struct leat_arena_history"),
+    F(leat_arena_header, readers, "struct leat_arena_readers"),
+};
+
+static const struct field leat_arena_readers_fields[] = {
+    F(leat_arena_readers, is_revoked, "1: a user who may have the file may no longer read the log"),
+    F(leat_arena_readers, clients_crc, "of the node's clients.uids and clients.gids"),
+    F(leat_arena_readers, grants,
+      "a count, and eight struct leat_access, as of the last ordinary user who got the file"),
+    F(leat_arena_readers, pad, "zero"),
 };
 
 static const struct field leat_arena_history_fields[] = {

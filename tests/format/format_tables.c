@@ -84,6 +84,7 @@ static const struct table tables[] = {
     TABLE(leat_arena_header),
     TABLE(leat_arena_leadership),
     TABLE(leat_arena_history),
+    TABLE(leat_arena_readers),
     TABLE(leat_trace_header),
     TABLE(leat_trace_event),
     TABLE(leat_ring_client),

@@ -117,7 +117,8 @@
     N(LEAT_ARENA_DELETED)                                                                          \
     N(LEAT_ARENA_DIVERGED)                                                                         \
     N(LEAT_ARENA_RESTORED)                                                                         \
-    N(LEAT_ARENA_COPYING) N(LEAT_ARENA_EXPELLED) N(LEAT_ARENA_CACHE) N(LEAT_ARENA_SPARSE)
+    N(LEAT_ARENA_COPYING)                                                                          \
+    N(LEAT_ARENA_EXPELLED) N(LEAT_ARENA_CACHE) N(LEAT_ARENA_SPARSE) N(LEAT_ARENA_REPLACED)
 #define CONTROL_KINDS(N)                                                                           \
     N(LEAT_CONTROL_ATTACH)                                                                         \
     N(LEAT_CONTROL_LOG)                                                                            \
@@ -177,7 +178,8 @@
     N(LEAT_REPLICA_PROGRESS)                                                                       \
     N(LEAT_REPLICA_BEHIND)                                                                         \
     N(LEAT_REPLICA_STALLED)                                                                        \
-    N(LEAT_REPLICA_LOCKED) N(LEAT_REPLICA_UNSTORED) N(LEAT_REPLICA_OBJECTS_LOST) N(LEAT_REPLICA_UNCERTAIN)
+    N(LEAT_REPLICA_LOCKED)                                                                         \
+    N(LEAT_REPLICA_UNSTORED) N(LEAT_REPLICA_OBJECTS_LOST) N(LEAT_REPLICA_UNCERTAIN)
 #define CHOOSERS(N) N(LEAT_CHOOSER_UNKNOWN) N(LEAT_CHOOSER_PLANNER) N(LEAT_CHOOSER_OPERATOR)
 #define DISK_FLAGS(N)                                                                              \
     N(LEAT_DISK_FULL)                                                                              \

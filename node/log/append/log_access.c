@@ -10,14 +10,18 @@
 #include "commands.h"
 #include "logs.h"
 
+bool log_read_access(struct node_log *log)
+{
+    return access_read(log->table->catalogue->access, log->id, &log->access.version,
+                       &log->access.rights, &log->access.is_known) != ACCESS_BUSY;
+}
+
 int log_user_verbs(struct node_log *log, const struct node_user *user, unsigned *ret_verbs)
 {
     *ret_verbs = LEAT_ACCESS_VERBS;
     if (user->operates)
         return LEAT_OK;
-    if (access_read(log->table->catalogue->access, log->id, &log->access.version,
-                    &log->access.rights, &log->access.is_known) == ACCESS_BUSY ||
-        !log->access.is_known)
+    if (!log_read_access(log) || !log->access.is_known)
         return LEAT_EAGAIN;
     *ret_verbs =
         leat_grant_set_verbs(&log->access.rights, user->uid, user->groups, user->group_count);

@@ -104,7 +104,7 @@ void node_arena_reset(struct node_arena *arena, const struct leat_storage_log_in
     struct leat_arena_header *header = arena->header;
     uint64_t instance = header->instance.value; /* who still maps the file shall see another life */
     bool may_fold = header->may_fold.value != 0;
-    memset(header, 0, sizeof(*header));
+    memset(header, 0, offsetof(struct leat_arena_header, readers)); /* they still have the file */
     header->may_fold.value = may_fold;
     header->instance.value = instance;
     header->version = LEAT_ARENA_VERSION;
@@ -143,7 +143,11 @@ int node_arena_open(struct node_arena *arena, const char *directory, const struc
     if (rc != LEAT_OK)
         return rc;
     snprintf(arena->path, sizeof(arena->path), "%s/log-%u.%s", path, info->log_id,
-             arena->is_second ? "cache" : "arena");
+             arena->is_second ? "cache"
+             : arena->is_copy ? "copy"
+                              : "arena");
+    if (arena->is_copy) /* of a replacement that was interrupted */
+        unlink(arena->path);
     int fd = open(arena->path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     struct stat status;
     off_t bytes = (off_t)leat_arena_file_bytes(info->arena_bytes);
@@ -191,6 +195,45 @@ failed:
     if (fd >= 0)
         close(fd);
     return LEAT_ESYSTEM;
+}
+
+static void arena_name_by_descriptor(struct node_arena *arena)
+{
+    snprintf(arena->path, sizeof(arena->path), "/proc/self/fd/%d", arena->descriptor);
+    arena->is_copy = false;
+}
+
+void node_arena_unlink(struct node_arena *arena)
+{
+    unlink(arena->path);
+    arena_name_by_descriptor(arena);
+}
+
+static uint8_t *arena_ring(const struct node_arena *arena)
+{
+    return (uint8_t *)arena->header + LEAT_ARENA_HEADER_BYTES;
+}
+
+/* After a crash the path has either file. Both have the same bytes and positions. */
+bool node_arena_exchange(struct node_arena *arena, struct node_arena *other)
+{
+    struct node_arena old = *arena;
+    memcpy(other->header, old.header, offsetof(struct leat_arena_header, readers));
+    memcpy(other->hints, old.hints, leat_arena_hint_count(old.arena_bytes) * sizeof(*old.hints));
+    if (other->is_copy && rename(other->path, old.path) != 0)
+        return false;
+    arena->header = other->header;
+    arena->bytes = arena_ring(other) + (old.bytes - arena_ring(&old));
+    arena->hints = other->hints;
+    arena->referable_bytes = other->referable_bytes;
+    arena->descriptor = other->descriptor;
+    if (!other->is_copy)
+        arena_name_by_descriptor(arena);
+    /* release: pairs with client_arena_is_replaced() */
+    __atomic_fetch_or(&old.header->flags, LEAT_ARENA_REPLACED, __ATOMIC_RELEASE);
+    arena_name_by_descriptor(&old);
+    *other = old;
+    return true;
 }
 
 void node_arena_fold(struct node_arena *arena, uint64_t base_pos)

@@ -7,10 +7,9 @@
  */
 #include "log.h"
 
-void log_dma_open(struct node_log *log)
+void log_dma_open(const struct node_log *log, struct node_arena *arena)
 {
     char why[LEAT_PORT_WHY_BYTES];
-    struct node_arena *arena = &log->arena;
     /* The card would go on reading pages that a sparse arena has freed (LG2). */
     if (log->pages.is_sparse)
         return;
@@ -22,11 +21,11 @@ void log_dma_open(struct node_log *log)
                     log->id, why);
 }
 
-void log_dma_close(struct node_log *log)
+void log_dma_close(struct node_arena *arena)
 {
-    if (log->arena.referable_bytes != 0)
-        leat_port_unmap(log->arena.bytes);
-    log->arena.referable_bytes = 0;
+    if (arena->referable_bytes != 0)
+        leat_port_unmap(arena->bytes);
+    arena->referable_bytes = 0;
 }
 
 uint64_t log_dma_hold(struct node_log *log, uint64_t held_pos)

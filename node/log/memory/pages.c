@@ -80,7 +80,7 @@ static struct pager_queue *queue_of(const struct node_env *env)
 bool pages_can_ask(const struct node_log *log)
 {
     const struct pager_queue *queue = queue_of(log->env);
-    return !log->pages.has_job &&
+    return !log->pages.has_job && !log->pages.is_frozen &&
            atomic_load_explicit(&queue->asked, memory_order_relaxed) - queue->taken < PAGER_JOBS;
 }
 
@@ -169,8 +169,10 @@ static void pages_grow(struct node_log *log)
 bool pages_admit(struct node_log *log, uint64_t end_pos)
 {
     struct log_pages *pages = &log->pages;
-    if (end_pos > pages->end_pos)
+    if (end_pos > pages->end_pos || pages->is_frozen)
         pages->refused_pos = max_u64(pages->refused_pos, end_pos);
+    if (pages->is_frozen)
+        return false;
     pages_watch(log); /* also while a job is in flight: no further frame may follow */
     if (pages->fold == FOLD_FLAT && pages_can_ask(log) && log->env->now_ns >= pages->retry_ns)
         pages_grow(log);

@@ -27,6 +27,7 @@ enum fold_state {
 struct log_pages {
     bool is_sparse;
     bool has_holes; /* only [begin_pos, end_pos) may be written */
+    bool is_frozen; /* nothing may be written, and the pager gets no job (revocation.h) */
     bool has_job;   /* in the pager's queue */
     bool owes_term; /* a new leader's TERM frame waits for pages */
     bool is_pinned; /* an older library keeps it from freeing pages */
@@ -110,6 +111,8 @@ bool fold_recover(struct node_log *log, bool is_valid);
 
 /* pages_open() after recovery. A log that was read from the disk keeps only its last frames. */
 bool pages_open_recovered(struct node_log *log, struct leat_recovered *recovered);
+/* A follower asks again for what it had no pages for. */
+void pages_resume(struct node_log *log);
 void pages_tick(struct log_table *logs);
 
 #endif

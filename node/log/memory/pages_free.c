@@ -154,8 +154,7 @@ static bool pad_last_block(struct node_log *log)
     return true;
 }
 
-/* A follower has dropped what it had no pages for. */
-static void resume(struct node_log *log)
+void pages_resume(struct node_log *log)
 {
     uint64_t refused_pos = log->pages.refused_pos;
     if (refused_pos == 0 || !log_has_pages(log, refused_pos))
@@ -179,7 +178,7 @@ static void sweep_folded(struct node_log *log)
         !is_tight && log->arena.header->may_fold.value)
         return; /* an idle log first frees what it would have to copy */
     fold_step(log, written_pos);
-    resume(log);
+    pages_resume(log);
     if (is_tight || pages->fold != FOLD_FOLDED)
         table->sweep_ns = min_u64(table->sweep_ns, log->env->now_ns + SWEEP_SHORT_NS);
 }
@@ -277,7 +276,7 @@ void pages_tick(struct log_table *logs)
         if (logs->all[job->log->index] != job->log) /* it is being deleted */
             continue;
         fold_take_job(job);
-        resume(job->log);
+        pages_resume(job->log);
     }
     if (logs->env->now_ns >= table->sweep_ns || table->sweep_left > 0)
         sweep(logs);

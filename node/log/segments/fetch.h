@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Segments on their way from a replica to another node's segment cache. fetch_ask.c asks for them
- * a window at a time, and fetch_serve.c answers. The control thread verifies them (TC4). Worker's
- * thread. Tests: tests/system/storage/test_caches.py, tests/sim/.
+ * Segments on their way from a replica to a segment cache, mostly another node's. fetch_ask.c asks
+ * for them a window at a time, and fetch_serve.c answers. The control thread verifies them (TC4).
+ * Worker's thread. Tests: tests/system/storage/test_caches.py, tests/sim/.
  */
 #ifndef LEAT_NODE_FETCH_H
 #define LEAT_NODE_FETCH_H
@@ -10,6 +10,7 @@
 #include "log.h"
 
 #define FETCH_WINDOW_BYTES (256u << 10)
+#define FETCH_SELF         UINT32_MAX /* as a peer: this node */
 #define FETCH_ASKS_MAX     2u
 #define FETCH_SERVES_MAX   LEAT_TABLE_SIZE(8u, 1u)
 
@@ -21,6 +22,7 @@ struct fetch_ask {
     uint64_t position; /* all below it has come */
     uint64_t asked_end;
     uint64_t due_ns, progress_ns;
+    int own_refusal;              /* of this node's replica, and not handled yet */
     struct node_assembler pieces; /* above `position` */
 };
 
@@ -46,10 +48,15 @@ struct fetch_table {
 /* Returns NODE_COMMAND_LATER or LEAT_EAGAIN. */
 int fetch_begin(struct log_table *logs, struct node_command *command);
 void fetch_take_data(struct node_log *log, unsigned peer, const struct leat_wire_view *view);
+void fetch_take_piece(struct node_log *log, uint8_t source,
+                      const struct leat_wire_repair_data *data, const uint8_t *payload,
+                      uint32_t payload_bytes);
 
 /* ---- fetch_serve.c ---- */
 
 void fetch_take(struct node_log *log, unsigned peer, const struct leat_wire_view *view);
+/* Returns the refusal, or LEAT_OK: the bytes follow, or the request is dropped. */
+int fetch_serve(struct node_log *log, unsigned peer, const struct leat_wire_repair *asked);
 /* Serves a REPAIR from the disk, whether the segment is verified or not. */
 int fetch_serve_unverified(struct node_log *log, unsigned peer, const struct leat_wire_view *view);
 /* False: the read is not a fetch's. */

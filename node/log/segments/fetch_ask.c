@@ -16,13 +16,28 @@
 /* A link takes up to three round trips for a repair. */
 static uint64_t ask_due_ns(const struct node_log *log, const struct node_command *command)
 {
-    return log->env->now_ns + command->wait.row->retry_ns +
-           3 * transport_rtt_ns(log_link(log, command->fetch.source));
+    uint64_t due_ns = log->env->now_ns + command->wait.row->retry_ns;
+    if (command->fetch.source == log->env->self)
+        return due_ns;
+    return due_ns + 3 * transport_rtt_ns(log_link(log, command->fetch.source));
+}
+
+/* A refusal takes effect at the next step, so that no reply is handled within its request. */
+static int ask_own_replica(struct node_log *log, struct fetch_ask *ask)
+{
+    const struct leat_wire_repair body = {
+        ask->position, min_u64(ask->command->fetch.end_pos, ask->position + FETCH_WINDOW_BYTES)};
+    ask->asked_end = body.end_pos;
+    ask->own_refusal = fetch_serve(log, FETCH_SELF, &body);
+    ask->due_ns = ask_due_ns(log, ask->command);
+    return NODE_COMMAND_LATER;
 }
 
 static int ask_send(struct node_log *log, struct fetch_ask *ask)
 {
     const struct node_fetch *fetch = &ask->command->fetch;
+    if (fetch->source == log->env->self)
+        return ask_own_replica(log, ask);
     unsigned peer = log->peers->of_member[fetch->source];
     bool is_old = log->peers->all[peer].wire_version < LEAT_WIRE_VERSION_RELAY;
     uint64_t gap_end =
@@ -41,6 +56,8 @@ static int ask_send(struct node_log *log, struct fetch_ask *ask)
 static bool member_is_live(const struct node_log *log, uint8_t member)
 {
     unsigned peer = log->peers->of_member[member];
+    if (member == log->env->self)
+        return true;
     return peers_node_id(log->peers, member) != 0 && peers_link(log->peers, peer, log->id)->known &&
            peers_is_live(log->peers, &log->peers->all[peer]);
 }
@@ -53,7 +70,9 @@ static int ask_next_replica(struct node_log *log, struct fetch_ask *ask)
     uint64_t replicas =
         core->members | (core->leader != LEAT_CORE_NOBODY ? leat_member_bit(core->leader) : 0);
     uint64_t usable = 0;
-    replicas &= ~leat_member_bit(core->config.self);
+    uint64_t own = leat_member_bit(core->config.self);
+    replicas =
+        log_is_cache(log) || fetch->base_pos < core->base_pos ? replicas & ~own : replicas | own;
     for (uint64_t left = replicas & ~ask->tried & ~fetch->bad; left != 0;) {
         uint8_t member = leat_member_take(&left);
         usable |= member_is_live(log, member) ? leat_member_bit(member) : 0;
@@ -63,7 +82,9 @@ static int ask_next_replica(struct node_log *log, struct fetch_ask *ask)
                : replicas != 0 && (replicas & ~fetch->bad) == 0 ? LEAT_ECORRUPT
                : (replicas & ~fetch->bad & ~ask->lacking) == 0  ? LEAT_ENOTFOUND
                                                                 : LEAT_EDEADLINE;
-    if (usable & ~log->table->fetch.silent)
+    if (usable & own)
+        usable = own;
+    else if (usable & ~log->table->fetch.silent)
         usable &= ~log->table->fetch.silent;
     else
         log->table->fetch.silent &= ~usable;
@@ -96,13 +117,13 @@ static int ask_take_refusal(struct node_log *log, struct fetch_ask *ask, int err
 }
 
 static int ask_take_bytes(struct node_log *log, struct fetch_ask *ask, uint64_t begin,
-                          const struct leat_wire_view *view)
+                          const uint8_t *payload, uint32_t payload_bytes)
 {
     const struct node_fetch *fetch = &ask->command->fetch;
-    uint64_t end = min_u64(begin + view->payload_bytes, fetch->end_pos);
+    uint64_t end = min_u64(begin + payload_bytes, fetch->end_pos);
     if (end <= ask->position || !assembler_add(&ask->pieces, begin, end))
         return NODE_COMMAND_LATER;
-    memcpy(fetch->bytes + (begin - fetch->base_pos), view->payload, end - begin);
+    memcpy(fetch->bytes + (begin - fetch->base_pos), payload, end - begin);
     if (ask->pieces.intervals[0].begin <= ask->position) {
         ask->position = ask->pieces.intervals[0].end;
         ask->progress_ns = log->env->now_ns;
@@ -119,19 +140,26 @@ static int ask_take_bytes(struct node_log *log, struct fetch_ask *ask, uint64_t 
     return NODE_COMMAND_LATER;
 }
 
-void fetch_take_data(struct node_log *log, unsigned peer, const struct leat_wire_view *view)
+void fetch_take_piece(struct node_log *log, uint8_t source,
+                      const struct leat_wire_repair_data *data, const uint8_t *payload,
+                      uint32_t payload_bytes)
 {
-    const struct leat_wire_repair_data *data = view->body;
     WAITS_EACH (wait, log->env, WAIT_FETCH) {
         struct fetch_ask *ask = &log->table->fetch.asks[wait->place];
         const struct node_fetch *fetch = &wait->command->fetch;
-        if (wait->command->log_id != log->id || ask->tried == 0 ||
-            fetch->source != log->peers->all[peer].member || data->begin_pos < fetch->base_pos ||
-            data->begin_pos >= fetch->end_pos)
+        if (wait->command->log_id != log->id || ask->tried == 0 || fetch->source != source ||
+            data->begin_pos < fetch->base_pos || data->begin_pos >= fetch->end_pos)
             continue;
-        wait_end(wait, data->error == LEAT_OK ? ask_take_bytes(log, ask, data->begin_pos, view)
-                                              : ask_take_refusal(log, ask, data->error));
+        wait_end(wait, data->error == LEAT_OK
+                           ? ask_take_bytes(log, ask, data->begin_pos, payload, payload_bytes)
+                           : ask_take_refusal(log, ask, data->error));
     }
+}
+
+void fetch_take_data(struct node_log *log, unsigned peer, const struct leat_wire_view *view)
+{
+    fetch_take_piece(log, log->peers->all[peer].member, view->body, view->payload,
+                     view->payload_bytes);
 }
 
 static int ask_step(struct node_wait *wait)
@@ -147,6 +175,11 @@ static int ask_step(struct node_wait *wait)
         return LEAT_ENOLOG;
     if (ask->tried == 0 || !member_is_live(log, fetch->source))
         return ask_next_replica(log, ask);
+    if (ask->own_refusal != LEAT_OK) {
+        int refusal = ask->own_refusal;
+        ask->own_refusal = LEAT_OK;
+        return ask_take_refusal(log, ask, refusal);
+    }
     if (env->now_ns - ask->progress_ns <= SILENT_NS + env->config->election_max_ns)
         return ask_send(log, ask);
     logs->fetch.silent |= leat_member_bit(fetch->source);

@@ -12,7 +12,15 @@
 static void serve_refuse(struct node_log *log, unsigned peer, uint64_t position, int error)
 {
     const struct leat_wire_repair_data body = {.begin_pos = position, .error = error};
-    peers_send(log, peer, LEAT_WIRE_REPAIR_DATA, &body, sizeof(body), NULL, 0);
+    if (peer == FETCH_SELF)
+        fetch_take_piece(log, log->env->self, &body, NULL, 0);
+    else
+        peers_send(log, peer, LEAT_WIRE_REPAIR_DATA, &body, sizeof(body), NULL, 0);
+}
+
+static uint32_t asker_id(const struct log_table *logs, unsigned peer)
+{
+    return peer == FETCH_SELF ? logs->env->config->node_id : logs->peers->all[peer].node_id;
 }
 
 static void serve_end(struct log_table *logs, struct fetch_serve *serve)
@@ -58,15 +66,15 @@ static struct fetch_serve *serve_place(const struct node_log *log, uint32_t node
 
 /* NULL: the request is dropped. */
 static struct fetch_serve *serve_begin(struct node_log *log, unsigned peer,
-                                       const struct leat_wire_view *view)
+                                       const struct leat_wire_repair *asked)
 {
-    const struct leat_wire_repair *asked = view->body;
-    struct fetch_serve *serve = serve_place(log, view->header->from_node, asked->begin_pos);
+    uint32_t node_id = asker_id(log->table, peer);
+    struct fetch_serve *serve = serve_place(log, node_id, asked->begin_pos);
     if (!serve)
         return NULL;
     LEAT_ASSERT(!serve->buffer && log->table->fetch.count < FETCH_SERVES_MAX);
     *serve = (struct fetch_serve){.log_id = log->id,
-                                  .node_id = view->header->from_node,
+                                  .node_id = node_id,
                                   .peer = peer,
                                   .block_pos = block_of(asked->begin_pos),
                                   .position = asked->begin_pos,
@@ -98,21 +106,27 @@ static int serve_read_verified(struct node_log *log, struct fetch_serve *serve)
     return rc == LEAT_ETRIMMED ? LEAT_ENOTFOUND : rc;
 }
 
-void fetch_take(struct node_log *log, unsigned peer, const struct leat_wire_view *view)
+int fetch_serve(struct node_log *log, unsigned peer, const struct leat_wire_repair *asked)
 {
-    const struct leat_wire_repair *asked = view->body;
     int rc = serve_judge(log, asked);
-    struct fetch_serve *serve = rc == LEAT_OK ? serve_begin(log, peer, view) : NULL;
+    struct fetch_serve *serve = rc == LEAT_OK ? serve_begin(log, peer, asked) : NULL;
     if (serve && serve->position < node_arena_low(&log->arena) &&
         (rc = serve_read_verified(log, serve)) != LEAT_OK)
         serve_end(log->table, serve);
-    if (rc != LEAT_OK && rc != LEAT_EAGAIN)
+    return rc == LEAT_EAGAIN ? LEAT_OK : rc;
+}
+
+void fetch_take(struct node_log *log, unsigned peer, const struct leat_wire_view *view)
+{
+    const struct leat_wire_repair *asked = view->body;
+    int rc = fetch_serve(log, peer, asked);
+    if (rc != LEAT_OK)
         serve_refuse(log, peer, asked->begin_pos, rc);
 }
 
 int fetch_serve_unverified(struct node_log *log, unsigned peer, const struct leat_wire_view *view)
 {
-    struct fetch_serve *serve = serve_begin(log, peer, view);
+    struct fetch_serve *serve = serve_begin(log, peer, view->body);
     int rc = serve ? serve_read(log, serve) : LEAT_OK;
     if (rc != LEAT_OK)
         serve_end(log->table, serve);
@@ -122,8 +136,7 @@ int fetch_serve_unverified(struct node_log *log, unsigned peer, const struct lea
 /* NULL: the log or the node that asked is gone. */
 static struct node_log *serve_log(const struct log_table *logs, const struct fetch_serve *serve)
 {
-    return logs->peers->all[serve->peer].node_id == serve->node_id ? worker_log(logs, serve->log_id)
-                                                                   : NULL;
+    return asker_id(logs, serve->peer) == serve->node_id ? worker_log(logs, serve->log_id) : NULL;
 }
 
 bool fetch_read_done(struct log_table *logs, const struct leat_storage_event *event)
@@ -149,8 +162,26 @@ bool fetch_read_done(struct log_table *logs, const struct leat_storage_event *ev
     return false;
 }
 
+static const uint8_t *serve_bytes(const struct node_log *log, const struct fetch_serve *serve)
+{
+    return serve->buffer ? serve->buffer + (serve->position - serve->block_pos)
+                         : log_at(log, serve->position);
+}
+
+static unsigned serve_own_node(struct node_log *log, struct fetch_serve *serve)
+{
+    const struct leat_wire_repair_data body = {.begin_pos = serve->position};
+    const uint8_t *bytes = serve_bytes(log, serve);
+    serve->position = serve->end_pos;
+    fetch_take_piece(log, log->env->self, &body, bytes,
+                     (uint32_t)(serve->end_pos - body.begin_pos));
+    return 1;
+}
+
 static unsigned serve_send(struct node_log *log, struct fetch_serve *serve)
 {
+    if (serve->peer == FETCH_SELF)
+        return serve_own_node(log, serve);
     uint32_t room =
         (path_datagram_bytes(log->peers, serve->peer) -
          (uint32_t)(sizeof(struct leat_wire_header) + sizeof(struct leat_wire_repair_data) +
@@ -164,9 +195,7 @@ static unsigned serve_send(struct node_log *log, struct fetch_serve *serve)
         const struct leat_wire_repair_data body = {.begin_pos = serve->position};
         uint32_t bytes = (uint32_t)min_u64(room, serve->end_pos - serve->position);
         peers_send(log, serve->peer, LEAT_WIRE_REPAIR_DATA, &body, sizeof(body),
-                   serve->buffer ? serve->buffer + (serve->position - serve->block_pos)
-                                 : log_at(log, serve->position),
-                   bytes);
+                   serve_bytes(log, serve), bytes);
         serve->position += bytes;
         serve->asked_ns = log->env->now_ns;
     }

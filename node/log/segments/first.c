@@ -44,6 +44,18 @@ static void widen_for_older_reader(const struct node_log *log, struct node_comma
         command->position = end_pos - 1;
 }
 
+static void ask_segment_cache(const struct node_log *log, struct node_command *command,
+                              uint64_t end_pos)
+{
+    widen_for_older_reader(log, command);
+    command->remote = (struct node_remote){
+        .committed_pos = end_pos,
+        .local_pos = log_is_cache(log) ? node_arena_low(&log->arena) : log->core.base_pos,
+        .copy = log->arena.header->arena,
+        .shape = log->shape,
+        .tier = log->committed.tier};
+}
+
 bool log_answer_remote(struct node_log *log, struct node_command *command, int *ret_error)
 {
     uint64_t position = command->position;
@@ -54,14 +66,16 @@ bool log_answer_remote(struct node_log *log, struct node_command *command, int *
     bool is_wanted = command->kind == NODE_COMMAND_SEGMENT &&
                      command->node_id != LEAT_CONTROL_DOUBT && position < log->applied.position;
     *ret_error = is_trimmed ? LEAT_ETRIMMED : is_wanted ? LEAT_EVERIFYING : LEAT_EAGAIN;
-    if (*ret_error != LEAT_EVERIFYING)
-        return true;
-    widen_for_older_reader(log, command);
-    command->remote = (struct node_remote){
-        .committed_pos = log->applied.position,
-        .local_pos = log_is_cache(log) ? node_arena_low(&log->arena) : log->core.base_pos,
-        .copy = log->arena.header->arena,
-        .shape = log->shape,
-        .tier = log->committed.tier};
+    if (*ret_error == LEAT_EVERIFYING)
+        ask_segment_cache(log, command, log->applied.position);
     return true;
+}
+
+int log_answer_from_copy(const struct node_log *log, struct node_command *command)
+{
+    uint64_t end_pos = min_u64(log->applied.position, log->core.durable_pos);
+    if (!log->pages.is_sparse || command->position >= min_u64(node_arena_low(&log->arena), end_pos))
+        return LEAT_EAGAIN;
+    ask_segment_cache(log, command, end_pos);
+    return LEAT_EVERIFYING;
 }

@@ -34,6 +34,9 @@ void log_raise_first(struct node_log *log, uint64_t position);
 void log_publish_first(struct node_log *log);
 /* True: this node has no file of the command's segment, and *ret_error is the answer. */
 bool log_answer_remote(struct node_log *log, struct node_command *command, int *ret_error);
+/* H4: for what a sparse arena has freed of the active segment, an ordinary user gets a copy from
+ * the segment cache. Returns LEAT_EVERIFYING, or LEAT_EAGAIN if the arena has it. */
+int log_answer_from_copy(const struct node_log *log, struct node_command *command);
 
 /* ---- tiering.c ---- */
 

@@ -16,7 +16,8 @@ uint64_t leat_storage_read_back(struct leat_storage *storage, uint32_t index, ui
 /* The arena is about to lose its bytes below `position`, which are committed and in place. */
 void leat_storage_free_below(struct leat_storage *storage, uint32_t index, uint64_t position);
 
-/* The arena was folded or unfolded (LG7). What is in flight still reads the old place. */
+/* The arena was folded, unfolded (LG7) or replaced (H4). What is in flight still reads the old
+ * place. */
 void leat_storage_move_ring(struct leat_storage *storage, uint32_t index, uint8_t *bytes,
                             uint64_t ring_bytes);
 /* A write or a read-back is in flight. */

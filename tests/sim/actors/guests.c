@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "guests.h"
 
+#include <string.h>
+#include <sys/mman.h>
+
 #include "client.h"
+#include "client_private.h"
 #include "faults.h"
 #include "leat/leat.h"
 #include "system.h"
@@ -85,6 +89,51 @@ static bool hears_of_it(struct leat_client *client, uint32_t log)
     return append(client, log) != LEAT_OK;
 }
 
+/* H4. The operator's reader has mapped the same arena before, and must go on. */
+static void later_record_look(struct leat_client *operator, struct leat_reader * reader,
+                              uint32_t log, const void *map, size_t map_bytes)
+{
+    static const char word[] = "not for the guest";
+    struct leat_result result;
+    struct leat_record record = {0};
+    int rc = leat_append(operator, log, word, sizeof(word), LEAT_ACK_DURABLE, HEARD_NS, &result);
+    while (rc == LEAT_OK && record.offset != result.offset)
+        rc = leat_reader_wait(reader, HEARD_NS, &record);
+    if (rc != LEAT_OK)
+        world_fail("H4", "a guest was put out of log %u, and another client gets \"%s\"", log,
+                   leat_error_text(rc));
+    if (memmem(map, map_bytes, word, sizeof(word)))
+        world_fail("H4", "who was put out of log %u finds a later record in its mapping", log);
+    fault_counts.revocations++;
+}
+
+static void put_out(struct leat_client *guest, const char *socket, uint32_t log)
+{
+    uint32_t *uid = &sim_current->process->uid;
+    const struct leat_arena_header *map;
+    struct leat_reader *reader;
+    size_t map_bytes;
+    unsigned verbs;
+    if (client_map_arena(guest, log, 0, &map, &map_bytes, &verbs) != LEAT_OK)
+        return;
+    *uid = 0;
+    struct leat_client *operator= operator_attach(socket);
+    if (operator&&
+        leat_reader_open(operator, log, LEAT_FROM_END, 0, LEAT_ACK_DURABLE, &reader) == LEAT_OK) {
+        bool is_out = change(socket, log, false) == LEAT_OK;
+        *uid = GUEST_UID;
+        if (is_out && !hears_of_it(guest, log))
+            world_fail("ACCESS", "who was put out of log %u goes on appending", log);
+        *uid = 0;
+        if (is_out)
+            later_record_look(operator, reader, log, map, map_bytes);
+        leat_reader_close(reader);
+    }
+    if (operator)
+        leat_detach(operator);
+    munmap((void *)map, map_bytes);
+}
+
 void guests_put_out(const struct guests *guests, const char *socket, uint32_t log)
 {
     if (guests->guest != GUEST_IS_IN)
@@ -92,13 +141,8 @@ void guests_put_out(const struct guests *guests, const char *socket, uint32_t lo
     uint32_t *uid = &sim_current->process->uid; /* of each connection, and it may connect again */
     *uid = GUEST_UID;
     struct leat_client *client = operator_attach(socket);
-    if (client && append(client, log) == LEAT_OK) {
-        *uid = 0;
-        bool is_out = change(socket, log, false) == LEAT_OK;
-        *uid = GUEST_UID;
-        if (is_out && !hears_of_it(client, log))
-            world_fail("ACCESS", "who was put out of log %u goes on appending", log);
-    }
+    if (client && append(client, log) == LEAT_OK)
+        put_out(client, socket, log);
     if (client)
         leat_detach(client);
     *uid = 0;

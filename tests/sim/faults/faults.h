@@ -103,6 +103,7 @@ extern struct sim_disk_faults disk_faults;
     X(passing, -)                                                                                  \
     X(stream, -)                                                                                   \
     X(strangers, -)                                                                                \
+    X(revocations, -)                                                                              \
     X(minority, -)
 
 /* The catalogue's rows that no run has. */

@@ -17,6 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/layout/grants.h"
 #include "base/layout/lineage.h"
 #include "base/uuid.h"
 
@@ -39,8 +40,9 @@ enum leat_arena_flag {
     /* Until the next start: the node has left the cluster (MB15). It comes with DIVERGED, which
      * stops a reader of release 0.2.0 too. */
     LEAT_ARENA_EXPELLED = 32,
-    LEAT_ARENA_SPARSE = 64, /* the horizon may lie in a segment that is not sealed (LG3) */
-    LEAT_ARENA_CACHE = 128, /* a tail cache: the node has no files of the log */
+    LEAT_ARENA_SPARSE = 64,    /* the horizon may lie in a segment that is not sealed (LG3) */
+    LEAT_ARENA_CACHE = 128,    /* a tail cache: the node has no files of the log */
+    LEAT_ARENA_REPLACED = 256, /* set once: the log goes on in a copy of this file (H4) */
 };
 
 /* One writer, many readers: a cache line for itself. */
@@ -87,6 +89,15 @@ struct leat_arena_history {
     uint64_t pad[2];
 };
 
+/* Which ordinary users may have the file (H4). Only the node reads this. */
+struct leat_arena_readers {
+    uint32_t is_revoked;          /* 1: one of them may no longer read the log */
+    uint32_t clients_crc;         /* of the node's clients.uids and clients.gids */
+    struct leat_grant_set grants; /* when the last one got it; count 0: none has */
+    uint32_t pad[13];
+};
+_Static_assert(sizeof(struct leat_arena_readers) == 256, "whole cache lines");
+
 struct leat_arena_header {
     uint64_t magic;
     uint32_t version;
@@ -115,6 +126,7 @@ struct leat_arena_header {
     struct leat_arena_word fold; /* 0, or 1 + the base of the segment whose place all use (LG7) */
     struct leat_arena_word may_fold; /* 1: every client that has mapped the file knows `fold` */
     struct leat_arena_history history;
+    struct leat_arena_readers readers;
 };
 _Static_assert(offsetof(struct leat_arena_header, published_end) == 128, "own cache lines");
 _Static_assert(sizeof(struct leat_arena_header) <= LEAT_ARENA_HEADER_BYTES, "one page");

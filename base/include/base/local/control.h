@@ -105,6 +105,8 @@ enum leat_extension_step {
 #define LEAT_CONTROL_READS_ACTIVE 1u
 /* As LOG's ring_bytes: the client reads a folded arena (LG8). */
 #define LEAT_CONTROL_READS_FOLDED 2u
+/* As LOG's completion_count: the client asks again when it finds LEAT_ARENA_REPLACED (H4). */
+#define LEAT_CONTROL_FOLLOWS_ARENA 1u
 /* As the node_id of a request that changes the catalogue: a grant without a verb means `invoke`.
  * From an older library it is its caller's mistake. */
 #define LEAT_CONTROL_KNOWS_INVOKE 1u
