@@ -63,6 +63,9 @@ net:
   huge_pages: false
   # pci: the card sends cleartext from the arenas, without a copy. [true]
   # zero_copy: true
+  # Without a `security` section, only this lets links leave the host. Anybody on the network can
+  # then read and forge records.
+  # cleartext: false
 
 storage:
   # Required. Its file system must support O_DIRECT (ext4, xfs).
@@ -179,7 +182,8 @@ default_log:
   replicated: false
 
 # Encrypts and authenticates the links between nodes (docs/operate/security.md). Without these keys they
-# are cleartext. The node reloads the three files when they change.
+# must stay on loopback or memif, or need net.cleartext. The node reloads the three files when
+# they change.
 security:
   # One or more CA certificates, in PEM.
   # ca: ca.crt

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Node 1 of three machines in a rack, each with a network card and cores of its own for Leat. As root, on each:
-# change `node`, `interface` and what differs, then
+# change `node`, `interface`, the certificate's names and what differs, then
 #
 #   leat format --config /etc/leat/leat.yaml
 #   leatd --config /etc/leat/leat.yaml
@@ -42,6 +42,13 @@ worker:
   count: 2
   # Cores that nothing else runs on (isolcpus, or a cpuset), of the card's socket.
   lcores: [2, 3]
+
+# The links are encrypted. `leat cert init` and `leat cert issue` make these files
+# (docs/operate/security.md). The paths are relative to this file.
+security:
+  ca: ca.crt
+  certificate: node1.crt
+  key: node1.key
 
 # Who may append and read beside root and this node's user, by number: `getent group leat`.
 clients:

@@ -104,7 +104,8 @@ static void write_network(FILE *file, const struct bench_options *options,
         fprintf(file, "  - {id: %u, ip: %s}\n", id, cluster_address(cluster, host, address));
     }
     if (cluster->network.exists)
-        fprintf(file, "net: {kind: %s, interface: leat%u}\n", options->net, index + 1);
+        fprintf(file, "net: {kind: %s, interface: leat%u, cleartext: true}\n", options->net,
+                index + 1);
     else if (udp && options->mtu_bytes > 0)
         fprintf(file, "net: {kind: udp, mtu: %u}\n", options->mtu_bytes);
     else

@@ -74,7 +74,8 @@ tokens.
 *vlan*: the 802.1Q id of every frame, 1 to 4094.++
 *backup*: a second interface, which takes over when the link is down. Not with af_xdp.++
 *arguments*: device arguments for DPDK's driver, as KEY=VALUE,KEY=VALUE. Unless they have that key, an E810 also gets rx_low_latency=1, and a Solarflare card perf_profile=low-latency.++
-*zero_copy*: the card sends cleartext from the arenas, without a copy. Only with pci. The default is true.
+*zero_copy*: the card sends cleartext from the arenas, without a copy. Only with pci. The default is true.++
+*cleartext*: allows links without *security* beyond loopback. Anybody on the network can then read and forge records. The default is false.
 
 *storage*
 	*data_dir* (required): the data directory.++
@@ -135,7 +136,7 @@ tokens.
 
 *security*
 	*ca*, *certificate*, *key*: PEM files that encrypt and authenticate the links between nodes. Without them
-	the links are cleartext. The node reloads the files when they change. Only its owner may have access to
+	the links are cleartext, which beyond loopback needs *net.cleartext*. The node reloads the files when they change. Only its owner may have access to
 	the key. *migrate*: accept cleartext until every other node encrypts. *rekey*: the time after which each
 	link gets new keys, 10m by default.
 

@@ -70,6 +70,7 @@ static const struct config_key config_keys[] = {
      BOUNDS(128 * KIB, 1 * GIB), DEFAULTS(8 * MIB, 32 * MIB)},
     {"net", "huge_pages", CONFIG_BOOL, false, FIELD(huge_pages), DEFAULTS(false, true)},
     {"net", "zero_copy", CONFIG_BOOL, false, FIELD(zero_copy), DEFAULTS(true, true)},
+    {"net", "cleartext", CONFIG_BOOL, false, FIELD(security.allows_cleartext)},
 
     {"storage", "data_dir", CONFIG_PATH, true, FIELD(data_dir)},
     {"storage", "journal", CONFIG_SIZE, false, FIELD(journal_bytes),

@@ -6,8 +6,10 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -40,11 +42,33 @@ static int credentials_load(const struct leat_config *config,
                                  error_bytes);
 }
 
+/* Of all names, only "localhost" is known to stay on this host. */
+static bool links_stay_on_host(const struct leat_config *config)
+{
+    bool is_loopback = config->net == LEAT_NET_UDP;
+    for (uint32_t i = 0; i < config->node_count; i++)
+        is_loopback &= config->nodes[i].ipv4 >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET ||
+                       strcasecmp(config->nodes[i].host, "localhost") == 0;
+    return is_loopback || config->net == LEAT_NET_MEMIF;
+}
+
+static int cleartext_check(const struct leat_config *config, char *error, unsigned error_bytes)
+{
+    int rc = requirement_check(config, error, error_bytes);
+    if (rc != LEAT_OK || config->security.allows_cleartext || links_stay_on_host(config))
+        return rc;
+    (void)snprintf(error, error_bytes,
+                   "without a 'security' section, records would cross the network in the clear: "
+                   "add one (see 'leat cert --help'), or allow that with the line "
+                   "'cleartext: true' in the section 'net'");
+    return LEAT_ECONFIG;
+}
+
 int leat_node_check_security(const struct leat_config *config, char *error, unsigned error_bytes)
 {
     struct leat_credentials *credentials = NULL;
     if (!leat_config_is_secure(config))
-        return requirement_check(config, error, error_bytes);
+        return cleartext_check(config, error, error_bytes);
     int rc = credentials_load(config, &credentials, error, error_bytes);
     leat_credentials_free(credentials);
     return rc;

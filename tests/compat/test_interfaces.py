@@ -38,7 +38,7 @@ def commands_work(release, cluster):
 
 def upgraded(config):
     """The changelog's upgrade steps for a node's file."""
-    return config.replace("  recovery_wait: 30s\n", "")
+    return config.replace("  recovery_wait: 30s\n", "").replace("  kind: pci\n", "  kind: pci\n  cleartext: true\n")
 
 
 def configurations_work(release, cluster):

@@ -17,7 +17,7 @@ cluster: 5f0c1d52-6f2e-4c4e-9d7c-2a9a6f0e3b11
 node: $1
 nodes: [{id: 1, ip: 10.77.0.1}, {id: 2, ip: 10.77.0.2}, {id: 3, ip: 10.77.0.3}]
 socket: /tmp/node$1.sock
-net: {kind: pci, interface: "$2", huge_pages: true}
+net: {kind: pci, interface: "$2", huge_pages: true, cleartext: true}
 storage: {data_dir: /data/node$1, segments_ahead: 1, scrub: 0}
 memory: {arena_dir: /dev/shm/node$1, budget: 64MiB}
 worker: {idle: sleep}

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=dash
 # Runs in the guest of `guest.sh --rack`: docs/leat.rack.yaml on three cards and an NVMe disk. Only `node` and
-# `interface` are changed, so each node has a root directory of its own. The cards first pass leat doctor's link
+# `interface` are changed, so each node has a root directory of its own. The links are cleartext, which a card sends
+# without a copy. The cards first pass leat doctor's link
 # test. Then each node appends in turn, and all must read the same records. The caller bounds the time.
 # In a guest with one core, the workers are not pinned, and sleep when idle.
 #
@@ -27,7 +28,7 @@ make_host() { # make_host NODE CARD
   mount --bind "/data/$1" "$root/var/lib/leat"
   mount -t tmpfs -o huge=always tmpfs "$root/dev/shm"
   ln /leat /leatd "$root"
-  sed "s/^node: 1/node: $1/; s/0000:3b:00.0/$2/" /leat.rack.yaml > "$root/leat.yaml"
+  sed "s/^node: 1/node: $1/; s/0000:3b:00.0/$2/; /^security:/,/^$/d; s/^net:/&\\n  cleartext: true/" /leat.rack.yaml > "$root/leat.yaml"
   [ -e /sys/devices/system/cpu/cpu3 ] || sed -i 's/lcores: .*/idle: sleep/' "$root/leat.yaml"
 }
 

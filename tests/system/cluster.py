@@ -11,6 +11,7 @@ import glob
 import itertools
 import json
 import os
+import re
 import shutil
 import signal
 import struct
@@ -407,6 +408,11 @@ class Cluster:
     def write_config(self, node, **changes):
         settings = {**self.settings, **changes}
         memif = f"{{kind: memif, memif_dir: {os.path.join(self.dir, 'memif')}{', huge_pages: false' * IS_RACK}}}"
+        addresses = settings.get("addresses", ["ip: 10.77.0.1"])
+        net = settings.get("net", memif)
+        is_local = "memif" in net or "udp" in net and all(re.search(r" (127\.|localhost)", text) for text in addresses)
+        if not is_local and "cleartext" not in net:
+            net = net.removesuffix("}") + ", cleartext: true}"
         with open(node.config, "w", encoding="utf-8") as out:
             out.write(f"cluster: {settings.get('cluster', self.uuid)}\nnode: {settings.get('node', node.id)}\n"
                       "nodes:\n")
@@ -414,7 +420,7 @@ class Cluster:
                 address = settings["addresses"][other.id - 1] if "addresses" in settings else f"ip: 10.77.0.{other.id}"
                 out.write(f"  - {{id: {other.id}, {address}}}\n")
             out.write(f"socket: {node.socket}\n"
-                      f"net: {settings.get('net', memif)}\n"
+                      f"net: {net}\n"
                       f"storage: {{data_dir: {settings.get('data', node.data)}, scrub: {settings.get('scrub', '10MiB')}, "
                       f"journal: {settings.get('journal', '32MiB')}}}\n"
                       f"memory: {{arena_dir: {node.arena}{settings.get('memory', '')}"

@@ -88,7 +88,7 @@ struct leat_config {
     uint64_t election_min_ns;
     uint64_t election_max_ns;
     uint64_t heartbeat_ns;
-    uint64_t patience_ns;      /* the most that absence.c waits for a silent peer; 0: off */
+    uint64_t patience_ns; /* the most that absence.c waits for a silent peer; 0: off */
     uint64_t window_bytes;
     uint64_t session_ttl_ns;
     uint64_t clock_step_after_ns;
@@ -130,7 +130,8 @@ struct leat_config {
         char ca[LEAT_CONFIG_TEXT_BYTES]; /* empty: links are cleartext */
         char certificate[LEAT_CONFIG_TEXT_BYTES];
         char key[LEAT_CONFIG_TEXT_BYTES];
-        bool migrate; /* cleartext is accepted until all peers encrypt */
+        bool allows_cleartext; /* net.cleartext: also beyond loopback */
+        bool migrate;          /* cleartext is accepted until all peers encrypt */
         uint64_t rekey_ns;
         uint32_t epoch_bits; /* 0: LEAT_SEALED_EPOCH_BITS; the file has no key for it */
     } security;

@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import CALM, LEAT, LEATD, PATIENCE, check, must_run, read_file, run_tests
+from cluster import CALM, LEAT, LEATD, PATIENCE, check, must_run, read_file, run_tests, write_file
 from members import Load, add, address, ask, conclude, healthy, prepare, run, settings, until, view
 from relay import CLEARTEXT, HANDSHAKE, HANDSHAKE_HEADER, SEALED, Relay, handshake
 from test_setup import doctor, expect
@@ -305,7 +305,24 @@ def memif(cluster):
     conclude(cluster)
 
 
+def cleartext_is_a_choice(cluster):
+    """Beyond loopback. The node neither passes its check nor starts, and names the line."""
+    node = cluster.nodes[0]
+    for net, own, is_refused in (("{kind: udp}", "ip: 192.0.2.1", True), ("{kind: udp}", "host: db1", True),
+                                 (AF_PACKET, "ip: 127.0.0.1", True), ("{kind: udp}", "host: localhost", False),
+                                 ("{kind: udp}", "ip: 127.3.2.1", False)):
+        cluster.write_config(node, net=net, addresses=[own])
+        chosen = read_file(node.config)
+        check(("cleartext: true" in chosen) == is_refused, chosen)
+        must_run(LEATD, "--config", node.config, "--check")
+        write_file(node.config, chosen.replace(", cleartext: true", ""))
+        for words in (["--check"], []) if is_refused else ():
+            done = subprocess.run([LEATD, "--config", node.config, *words], capture_output=True, text=True, timeout=60)
+            check(done.returncode == 2 and "'cleartext: true' in the section 'net'" in done.stderr, f"{own}: {done}")
+
+
 TESTS = [
+    ("cleartext beyond loopback must be chosen", cleartext_is_a_choice, {"count": 1}),
     ("a capture shows nothing, and forgeries and floods are refused", attacks, {**settings(), **CALM}),
     ("a wrong CA, a cleartext peer and a revoked certificate are refused", impostors, settings()),
     ("encryption is turned on and the CA is rotated under load", migrate_and_rotate, settings()),

@@ -429,8 +429,11 @@ def examples(cluster):
     docs = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "docs")
     names = sorted(name for name in os.listdir(docs) if name.endswith(".yaml"))
     check(names == ["leat.example.yaml", "leat.rack.yaml", "leat.single.yaml"], str(names))
-    for name in names:
-        must_run(LEATD, "--check", "--config", os.path.join(docs, name), timeout=30, text=False)
+    rack = shutil.copy(os.path.join(docs, "leat.rack.yaml"), cluster.dir)
+    run("cert", "init", "--config", rack, "--dir", cluster.dir)
+    run("cert", "issue", "1", "--dir", cluster.dir)
+    for path in os.path.join(docs, names[0]), rack, os.path.join(docs, names[2]):
+        must_run(LEATD, "--check", "--config", path, timeout=30, text=False)
     node = cluster.nodes[0]
     place = os.path.join(cluster.dir, "place")
     os.mkdir(place)

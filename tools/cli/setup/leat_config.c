@@ -125,6 +125,8 @@ static void put_file(FILE *file, const struct plan *plan, unsigned index)
     (void)fprintf(file, "  mtu: %" PRIu64 "\n", plan->mtu);
     if (strcasecmp(plan->net, "pci") == 0)
         (void)fputs("  huge_pages: true\n", file);
+    if (plan->no_encrypt)
+        (void)fputs("  cleartext: true\n", file);
     put_quoted(file, "\nstorage:\n  data_dir: ", plan->data_dir, "\n");
     (void)fputs("\nmemory:\n  arena_dir: /dev/shm/leat\n", file);
     if (plan->cores.count > 0)
