@@ -363,37 +363,48 @@ static int judge_budget(const struct node_catalogue *catalogue,
     return LEAT_OK;
 }
 
-/* Each log of a user is to say how much it keeps, and all together keep what the user may. `known`
- * is the log as it is, NULL for a new one: to keep no more than before is always well. */
+/* Beside what it keeps, a log has its active segment, the prepared ones, and as many for reuse. */
+static uint64_t row_spare_bytes(const struct leat_catalogue_row *row,
+                                const struct node_catalogue_limits *limits)
+{
+    return (1 + 2 * (uint64_t)limits->segments_ahead) * row->segment_bytes;
+}
+
+/* Each log of a user is to say how much it keeps, and all their files together fit what the user
+ * may have. `known` is the log as it is, NULL for a new one: to keep no more than before is always
+ * well. */
 static int judge_disk(const struct node_catalogue *catalogue,
                       const struct leat_catalogue_row *known, const struct leat_catalogue_row *row,
                       const struct node_catalogue_limits *limits, char *why, unsigned why_bytes)
 {
     uint64_t left_bytes = limits->disk_per_user_bytes, keeps_bytes = row->retention_bytes;
+    uint64_t spare_bytes = row_spare_bytes(row, limits);
     uint32_t owner_uid = known ? known->access.owner_uid : limits->uid;
     if (limits->unlimited || limits->disk_per_user_bytes == 0)
         return LEAT_OK;
     for (uint32_t i = 0; i < catalogue->count; i++) {
         const struct leat_catalogue_row *other = &catalogue->rows[i];
-        if (row_exists(other) && other != known && other->access.owner_uid == owner_uid)
-            left_bytes -= other->retention_bytes < left_bytes ? other->retention_bytes : left_bytes;
+        if (!row_exists(other) || other == known || other->access.owner_uid != owner_uid)
+            continue;
+        left_bytes -= least(other->retention_bytes, left_bytes);
+        left_bytes -= least(row_spare_bytes(other, limits), left_bytes);
     }
+    uint64_t most_bytes = left_bytes - least(spare_bytes, left_bytes);
     bool kept_all = known && known->retention_bytes == 0;
     bool no_more = known && keeps_bytes <= known->retention_bytes;
-    if (kept_all || (keeps_bytes != 0 && (keeps_bytes <= left_bytes || no_more)))
+    if (kept_all || (keeps_bytes != 0 && (keeps_bytes <= most_bytes || no_more)))
         return LEAT_OK;
-    if (left_bytes < 2 * row->segment_bytes)
+    if (most_bytes < 2 * row->segment_bytes)
         snprintf(why, why_bytes,
-                 "user %u has %" PRIu64
-                 " MiB of quotas.disk left, and a log needs two segments, %" PRIu64
-                 " MiB: delete a log%s",
-                 owner_uid, left_bytes >> 20, 2 * row->segment_bytes >> 20,
+                 "user %u has %" PRIu64 " MiB of quotas.disk left, and a log needs two segments "
+                 "and its spare ones, %" PRIu64 " MiB: delete a log%s",
+                 owner_uid, left_bytes >> 20, (2 * row->segment_bytes + spare_bytes) >> 20,
                  known ? " or lower a retention" : ", or use a smaller --segment");
     else
         snprintf(why, why_bytes,
                  "the log needs --retention-bytes of at most %" PRIu64
-                 "MiB, which user %u has left of quotas.disk",
-                 left_bytes >> 20, owner_uid);
+                 "MiB, which user %u has left of quotas.disk beside its spare segments",
+                 most_bytes >> 20, owner_uid);
     return LEAT_EQUOTA;
 }
 

@@ -65,6 +65,7 @@ struct node_catalogue_limits {
     uint64_t disk_room_bytes;     /* free where the log would be; 0: not known */
     uint32_t logs_per_user;       /* the node's user and root have no such limits */
     uint64_t disk_per_user_bytes; /* that a user's logs may keep together; 0: no limit */
+    uint32_t segments_ahead;      /* storage.segments_ahead */
     bool unlimited;               /* asked by the node's user or root */
     bool is_for_service;          /* asked by `leat service` */
     uint32_t uid;

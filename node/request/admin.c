@@ -144,6 +144,7 @@ static int admin_judge(struct request_table *requests, const struct admin_asked 
         .disk_room_bytes = leat_storage_room_bytes(requests->env->storage),
         .logs_per_user = requests->env->config->quota.logs,
         .disk_per_user_bytes = requests->env->config->quota.disk_bytes,
+        .segments_ahead = requests->env->config->segments_ahead,
         .unlimited = uid == NODE_ADMIN_OPERATOR,
         .uid = uid == NODE_ADMIN_OPERATOR ? 0 : uid,
     };

@@ -216,7 +216,7 @@ def users_have_rights_and_quotas(cluster: Cluster) -> None:
 
 
 if __name__ == "__main__":
-    SETTINGS = nodes(1, more=USERS + "quotas: {disk: 100MiB}\n")
+    SETTINGS = nodes(1, more=USERS + "quotas: {disk: 185MiB}\n")
     sys.exit(run_tests([*((test.__name__.replace("_", " "), test, SETTINGS)
                           for test in (a_service_lives, interrupted_changes_complete, faults_are_shown_and_mended,
                                        a_stuck_process_and_a_loss, tiered_commands_replay)),

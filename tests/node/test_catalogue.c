@@ -179,9 +179,10 @@ static void a_users_logs_keep_what_it_may(void **state)
     user.unlimited = false;
     user.uid = 1000;
     user.logs_per_user = 9;
-    user.disk_per_user_bytes = 16 * MIB;
+    user.segments_ahead = 2; /* each log takes 5 MiB beside what it keeps */
+    user.disk_per_user_bytes = 26 * MIB;
     assert_int_equal(keep(creation("a"), 0, &user), LEAT_EQUOTA); /* all: more than any quota */
-    assert_int_equal(keep(creation("a"), 17 * MIB, &user), LEAT_EQUOTA);
+    assert_int_equal(keep(creation("a"), 22 * MIB, &user), LEAT_EQUOTA);
     assert_int_equal(keep(creation("a"), UINT64_MAX, &user), LEAT_EQUOTA);
     assert_int_equal(keep(creation("a"), 10 * MIB, &user), LEAT_OK);
     assert_int_equal(keep(creation("b"), 7 * MIB, &user), LEAT_EQUOTA);
@@ -189,7 +190,7 @@ static void a_users_logs_keep_what_it_may(void **state)
     assert_int_equal(keep(creation("c"), 2 * MIB, &user), LEAT_EQUOTA);
     other = user;
     other.uid = 1001;
-    assert_int_equal(keep(creation("c"), 16 * MIB, &other), LEAT_OK);
+    assert_int_equal(keep(creation("c"), 21 * MIB, &other), LEAT_OK);
     assert_int_equal(keep(creation("d"), 0, &admin), LEAT_OK);
 
     struct leat_catalogue_payload first = {.operation = LEAT_CATALOGUE_CONFIGURE,

@@ -18,7 +18,7 @@ OTHER_UID = 65532
 CROWD = [65530, 65529, 65528]
 LATE_UID = 65527
 QUOTAS = (f"clients: {{uids: {[UID, OTHER_UID, *CROWD, LATE_UID]}}}\n"
-          "quotas: {sessions: 6, memory: 4MiB, logs: 3, disk: 20MiB}\n")
+          "quotas: {sessions: 6, memory: 4MiB, logs: 3, disk: 35MiB}\n")
 SMALL = {"segment": "1MiB", "arena": "4MiB", "window": "1MiB", "more": QUOTAS}
 EQUOTA, ENOLOG, EPERM, EACCESS = -38, -4, -14, -45
 

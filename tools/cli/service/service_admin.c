@@ -366,8 +366,9 @@ static int create_fail(const struct cli_common *common, const struct creation *c
             break;
     }
     if (rc == LEAT_EQUOTA && strstr(why, "quotas.disk"))
-        why = "give a --size-limit: twice that, the output's retention (by default the same) and "
-              "12MiB must fit what this user has left of quotas.disk";
+        why = "give a --size-limit: twice that, the output's retention (by default the same), "
+              "12MiB and the spare segments of eight logs must fit what this user has left of "
+              "quotas.disk";
     if (rc == LEAT_EINVAL && strstr(why, "raft.window"))
         why = "a service has records of 1MiB: set raft.window on every node to at least 4MiB";
     return change_fail(common, rc, why, made > create->found);
