@@ -409,7 +409,7 @@ measure() {
 }
 own=true # its own nodes, which are over memif
 if [ $net = af_packet ] && ! $keep; then own=false; fi
-$own || measure --attach "${sockets[second]}"
+$own || measure --attach "${sockets[second]}" --target default
 
 step='stopping the nodes'
 cluster down

@@ -18,6 +18,10 @@ NODES = (1, 2, 3)
 DEFAULT_LOG = 1
 
 
+def topic_name(partitions: int) -> str:
+    return f"keyed-{partitions}"
+
+
 class Leat(Stream):
     ack = level = "durable"
     durability = "a majority has written it with O_DIRECT and flushed it"
@@ -97,6 +101,7 @@ class Leat(Stream):
         before_s = self.servers_cpu_s()
         seen = self.logbench("append", "--attach", self.socket(host), "--ack", self.ack, "--size", point.size,
                              "--inflight", point.inflight, *(("--rate", point.rate) if point.rate else ()),
+                             "--target", topic_name(point.partitions) if point.partitions else "default",
                              *(("--partitions", point.partitions) if point.partitions else ()),
                              *(("--clients", point.clients) if point.clients > 1 else ()),
                              *(("--linger", point.linger) if point.linger else ()),

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 import pairs
+from leat_stream import topic_name
 from loads import FULL, RETENTION_BYTES, Point
 from ram_clusters import LeatOnRam, running
 from ramdisk import ram_disks
@@ -39,7 +40,7 @@ class Topics(LeatOnRam):
                 "memory": {"arena_dir": self.memory(), "budget": self.budget_bytes, "idle_after": "600s"}}
 
     def create(self, partitions: int, *settings: object) -> None:
-        self.leat("topic", "create", f"logbench-{partitions}", "--partitions", partitions, *settings,
+        self.leat("topic", "create", topic_name(partitions), "--partitions", partitions, *settings,
                   "--timeout", "120s", "--socket", self.socket(self.leader()))
 
     def leads_all(self) -> bool:

@@ -75,7 +75,8 @@ def loss(options: argparse.Namespace) -> str:
         site.catch_up()
         point, leader = load(options, options.rate), main.wait(main.leader, "a leader")
         main.begin("load", [os.path.join(main.build, "bench", "logbench"), "append", "--attach", main.socket(leader),
-                            "--size", SIZE, "--clients", point.clients, "--inflight", point.inflight,
+                            "--target", "default", "--size", SIZE, "--clients", point.clients,
+                            "--inflight", point.inflight,
                             "--rate", point.rate, "--seconds", options.loss_seconds + 60, "--no-limits", "--quiet"])
 
         def appended() -> int:

@@ -81,10 +81,12 @@ struct bench_options {
     unsigned bottleneck_mbit; /* 0: none */
     bool at_follower;         /* the clients' node does not lead */
     const char *attach;
-    const char *net;       /* the nodes' port; NULL with --attach: not asked for */
-    const char *profile;   /* of the nodes' settings */
-    const char *pace;      /* of their workers; NULL: none */
-    const char *idle;      /* of their workers; NULL: as fits this host */
+    const char *target;  /* its log, or its topic with `partitions`; NULL: one of logbench's own */
+    bool replays;        /* the log is read from its start, so it has no retention */
+    const char *net;     /* the nodes' port; NULL with --attach: not asked for */
+    const char *profile; /* of the nodes' settings */
+    const char *pace;    /* of their workers; NULL: none */
+    const char *idle;    /* of their workers; NULL: as fits this host */
     const char *directory; /* where the temporary directory is made */
     enum bench_fault fault;
     int over;            /* what a scale goes over: enum bench_over; -1: all */

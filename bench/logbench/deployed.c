@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -14,7 +15,10 @@
 #include "dataplane/clock.h"
 #include "leat/leat.h"
 
-#define SETUP_STEP_US 20000u
+#define SETUP_STEP_US   20000u
+#define RETENTION_BYTES (1ull << 30)
+
+static char own_name[DEPLOYED_NAME_BYTES]; /* of the log or the topic to delete; empty: none */
 
 int deployed_fail(const char *what, int rc, const char *why)
 {
@@ -32,6 +36,21 @@ static uint32_t own_node(const char *socket)
     return id;
 }
 
+static bool has_replica(const char *socket, uint32_t log)
+{
+    cJSON *view;
+    const cJSON *id;
+    bool is_here = false;
+    (void)leat_json_ask(leat_cluster_status, socket, &view);
+    cJSON_ArrayForEach(id, cJSON_GetObjectItem(leat_json_row(view, "logs", "id", log), "replicas"))
+    {
+        is_here |= id->valuedouble == (double)leat_json_number(view, "node_id");
+    }
+    cJSON_Delete(view);
+    return is_here;
+}
+
+/* A transfer to a replica is refused until that has caught up. */
 int deployed_lead_here(const char *socket, uint32_t log)
 {
     struct leat_options attach = {.socket = socket};
@@ -41,7 +60,7 @@ int deployed_lead_here(const char *socket, uint32_t log)
     uint32_t node = own_node(socket);
     uint64_t end_ns = leat_clock_monotonic_ns() + DEPLOYED_SETUP_NS;
     int rc = leat_attach(&attach, &client);
-    while (client && rc != LEAT_EINVAL && !bench_interrupted &&
+    while (client && (rc != LEAT_EINVAL || has_replica(socket, log)) && !bench_interrupted &&
            leat_clock_monotonic_ns() < end_ns) {
         rc = leat_log_info(client, log, &info);
         if (rc == LEAT_OK && info.leader_node == node)
@@ -58,6 +77,73 @@ int deployed_lead_here(const char *socket, uint32_t log)
     return deployed_fail(
         "this node cannot lead the benchmark's log; run on a node that has a replica",
         rc == LEAT_OK ? LEAT_EDEADLINE : rc, why);
+}
+
+int deployed_find(const char *socket, const char *name, uint32_t partitions, uint32_t *ret_logs)
+{
+    struct leat_topic_entry topic = {0};
+    struct leat_log_entry entry = {0};
+    int rc = partitions > 0 ? leat_topic_find(socket, name, &topic, ret_logs, partitions)
+                            : leat_log_find(socket, name, &entry);
+    if (rc != LEAT_OK) {
+        (void)fprintf(stderr, "logbench: the %s %s: %s\n", partitions > 0 ? "topic" : "log", name,
+                      leat_error_text(rc));
+        return 1;
+    }
+    if (topic.partitions - topic.missing != partitions) {
+        (void)fprintf(stderr, "logbench: the topic %s has %u partitions, but --partitions is %u\n",
+                      name, topic.partitions - topic.missing, partitions);
+        return 1;
+    }
+    if (partitions == 0)
+        ret_logs[0] = entry.log;
+    return 0;
+}
+
+int deployed_logs_open(const struct bench_options *options, uint32_t *ret_logs)
+{
+    const char *socket = options->attach;
+    const uint32_t partitions = options->partitions;
+    struct leat_log_entry settings = {.retention_bytes =
+                                          partitions > 0 || options->replays ? 0 : RETENTION_BYTES,
+                                      .accepts_replicated = options->replicated};
+    char why[256] = "";
+    if (options->target)
+        return deployed_find(socket, options->target, partitions, ret_logs);
+    deployed_name(own_name);
+    memcpy(settings.name, own_name, sizeof(own_name));
+    deployed_hold_signals(true);
+    int rc = partitions > 0 ? leat_topic_create(socket, &settings, partitions, 0, DEPLOYED_SETUP_NS,
+                                                why, sizeof(why))
+                            : leat_log_create(socket, &settings, DEPLOYED_SETUP_NS, ret_logs, why,
+                                              sizeof(why));
+    deployed_hold_signals(false);
+    if (rc != LEAT_OK)
+        return deployed_fail("cannot create the benchmark's log", rc, why);
+    if (partitions > 0)
+        return deployed_find(socket, own_name, partitions, ret_logs);
+    return has_replica(socket, ret_logs[0]) && deployed_lead_here(socket, ret_logs[0]);
+}
+
+/* The log may exist although its creation has failed, so its name says what to delete. */
+int deployed_logs_close(const struct bench_options *options)
+{
+    const char *socket = options->attach, *kind = options->partitions > 0 ? "topic" : "log";
+    struct leat_log_entry entry;
+    if (!own_name[0])
+        return 0;
+    deployed_hold_signals(true);
+    int rc = options->partitions > 0 ? leat_topic_delete(socket, own_name, NULL, 0)
+                                     : leat_log_find(socket, own_name, &entry);
+    if (rc == LEAT_OK && options->partitions == 0)
+        rc = leat_log_delete(socket, entry.log, NULL, 0);
+    deployed_hold_signals(false);
+    const bool is_left = rc != LEAT_OK && rc != LEAT_ENOTFOUND;
+    if (is_left)
+        (void)fprintf(stderr, "logbench: the %s %s may be left (%s): run leat %s rm %s\n", kind,
+                      own_name, leat_error_text(rc), kind, own_name);
+    own_name[0] = 0;
+    return is_left;
 }
 
 void deployed_name(char name[DEPLOYED_NAME_BYTES])

@@ -18,6 +18,15 @@ int deployed_fail(const char *what, int rc, const char *why);
  * again. Returns 0, or 1 after a line on stderr. */
 int deployed_lead_here(const char *socket, uint32_t log);
 
+/* Looks up a log, or with `partitions` the logs of a topic. Returns 0, or 1 after a line. */
+int deployed_find(const char *socket, const char *name, uint32_t partitions, uint32_t *ret_logs);
+
+/* The logs that an attached run appends to: those of --target, or else new ones. Call
+ * deployed_logs_close() in either case, which deletes the new ones. Both return 0, or 1 after a
+ * line. */
+int deployed_logs_open(const struct bench_options *options, uint32_t *ret_logs);
+int deployed_logs_close(const struct bench_options *options);
+
 /* "logbench-" and random digits. Nobody else has that name, so it is always safe to delete. */
 void deployed_name(char name[DEPLOYED_NAME_BYTES]);
 

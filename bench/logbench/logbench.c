@@ -10,6 +10,7 @@
 #include "bench.h"
 #include "call.h"
 #include "compare.h"
+#include "deployed.h"
 #include "echo.h"
 #include "hdr.h"
 #include "html.h"
@@ -50,7 +51,7 @@ static unsigned with_net(const struct bench_options *options, unsigned which)
                                                                      : which | BENCH_LIMIT_NET;
 }
 
-/* A cluster and its logs, or nothing to do where a running node is attached to. */
+/* A cluster, unless a running node is attached to, and its logs. */
 static int prepare(struct bench_options *options)
 {
     if (!options->attach && options->nodes == 0)
@@ -79,12 +80,13 @@ static int run_append(struct arguments *arguments)
     if (!failed)
         failed = load_run(options, &running, &result);
     put_away();
+    int is_left = deployed_logs_close(options);
     if (!failed && !bench_interrupted)
         report_append(options, &limits, &result);
     if (!failed && !bench_interrupted && options->hdr)
         failed = hdr_write(options->hdr, &result.latency, &intervals);
     free(result.timeline);
-    return failed;
+    return failed || is_left;
 }
 
 static int run_call(struct arguments *arguments)
@@ -111,14 +113,16 @@ static int run_tail(struct arguments *arguments)
     if (options->size_bytes < 8)
         return usage_error("tail needs records of at least 8 bytes, for the time they were sent",
                            NULL);
+    options->replays = true;
     int failed = prepare(options);
     if (!failed)
         failed = tail_run(options, &running, &load, &tail);
     put_away();
+    int is_left = deployed_logs_close(options);
     if (!failed && !bench_interrupted)
         report_tail(options, &load, &tail);
     free(load.timeline);
-    return failed;
+    return failed || is_left;
 }
 
 static int run_sustain(struct arguments *arguments)

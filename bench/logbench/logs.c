@@ -12,6 +12,7 @@
 
 #include "bench.h"
 #include "dataplane/clock.h"
+#include "deployed.h"
 #include "leat/leat.h"
 
 #define LOGS_MAKERS     16u
@@ -67,26 +68,17 @@ static int log_bring(struct leat_client *client, const struct bench_cluster *clu
     return 1;
 }
 
-/* A running cluster may have the topic already, with settings of its own. */
 static int topic_make(const struct bench_options *options, struct bench_cluster *cluster)
 {
-    const char *socket = options->attach ? options->attach : cluster->sockets[cluster->leader];
-    struct leat_log_entry settings = {.accepts_replicated = options->replicated};
-    struct leat_topic_entry topic;
+    const char *socket = cluster->sockets[cluster->leader];
+    struct leat_log_entry settings = {.name = "bench", .accepts_replicated = options->replicated};
     char why[256] = "";
-    snprintf(settings.name, sizeof(settings.name), "logbench-%u", options->partitions);
-    int rc = leat_topic_find(socket, settings.name, &topic, cluster->log_ids, options->partitions);
-    if (rc != LEAT_OK || topic.missing > 0 || topic.partitions != options->partitions) {
-        progress(options, "making %u partitions", options->partitions);
-        rc = leat_topic_create(socket, &settings, options->partitions, 0, LOGS_TIMEOUT_NS, why,
+    progress(options, "making %u partitions", options->partitions);
+    int rc = leat_topic_create(socket, &settings, options->partitions, 0, LOGS_TIMEOUT_NS, why,
                                sizeof(why));
-        if (rc == LEAT_OK)
-            rc = leat_topic_find(socket, settings.name, &topic, cluster->log_ids,
-                                 options->partitions);
-    }
     if (rc != LEAT_OK)
-        fprintf(stderr, "logbench: topic %s: %s %s\n", settings.name, leat_error_text(rc), why);
-    return rc != LEAT_OK;
+        return deployed_fail("cannot create the benchmark's topic", rc, why);
+    return deployed_find(socket, settings.name, options->partitions, cluster->log_ids);
 }
 
 static int plain_make(const struct bench_options *options, struct bench_cluster *cluster)
@@ -107,13 +99,13 @@ int logs_make(const struct bench_options *options, struct bench_cluster *cluster
     cluster->log_ids = calloc(options->logs, sizeof(*cluster->log_ids));
     if (!cluster->log_ids)
         return 1;
+    if (options->attach)
+        return deployed_logs_open(options, cluster->log_ids);
     cluster->log_ids[0] = LEAT_DEFAULT_LOG;
     if (options->logs == 1 && !options->logs_alike && options->partitions == 0)
         return 0;
     if (options->partitions > 0 ? topic_make(options, cluster) : plain_make(options, cluster))
         return 1;
-    if (options->attach)
-        return 0;
     struct leat_options attach = {.socket = cluster->sockets[cluster->leader]};
     if (leat_attach(&attach, &client) != LEAT_OK)
         return 1;

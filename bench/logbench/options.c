@@ -25,6 +25,7 @@
 enum option_code {
     OPTION_LOCAL,
     OPTION_ATTACH,
+    OPTION_TARGET,
     OPTION_NET,
     OPTION_PROFILE,
     OPTION_IDLE,
@@ -108,6 +109,7 @@ static const struct setting {
 } settings[OPTION_COUNT] = {
     [OPTION_LOCAL] = {.name = "local"},
     [OPTION_ATTACH] = {"attach", .text = &typed.options.attach},
+    [OPTION_TARGET] = {"target", .text = &typed.options.target},
     [OPTION_NET] = {"net", .text = &typed.options.net, .words = nets},
     [OPTION_PROFILE] = {"profile", .text = &typed.options.profile, .words = profiles},
     [OPTION_IDLE] = {"idle", .text = &typed.options.idle, .words = idles},
@@ -280,10 +282,10 @@ static const struct command commands[] = {
                         USES_NODES | USES_LOAD | BIT(OPTION_LOCAL) | BIT(OPTION_ATTACH) |
                             BIT(OPTION_WORKERS) | BIT(OPTION_LOGS) | BIT(OPTION_NO_LIMITS) |
                             USES_SWITCH | BIT(OPTION_FOLLOWER) | BIT(OPTION_PARTITIONS) |
-                            BIT(OPTION_LINGER) | BIT(OPTION_HDR)},
+                            BIT(OPTION_LINGER) | BIT(OPTION_HDR) | BIT(OPTION_TARGET)},
     [COMMAND_TAIL] = {"tail", false,
                       USES_NODES | USES_LOAD | BIT(OPTION_LOCAL) | BIT(OPTION_ATTACH) |
-                          BIT(OPTION_WORKERS) | BIT(OPTION_READERS)},
+                          BIT(OPTION_WORKERS) | BIT(OPTION_READERS) | BIT(OPTION_TARGET)},
     [COMMAND_FAILOVER] = {"failover", false,
                           USES_NODES | USES_APPEND | BIT(OPTION_LOCAL) | BIT(OPTION_WORKERS) |
                               BIT(OPTION_FAULT) | BIT(OPTION_RUNS)},
@@ -472,6 +474,8 @@ static int settle(struct arguments *arguments)
         options->seconds = SUSTAIN_SECONDS;
     if (arguments->command == COMMAND_REPORT && !options->attach)
         return usage_error("report needs --attach SOCKET, such as", "/run/leat/leat.sock");
+    if (options->target && !options->attach)
+        return usage_error("--target needs --attach SOCKET, such as", "/run/leat/leat.sock");
     if (arguments->command == COMMAND_ECHO && !options->attach)
         return usage_error("echo needs --attach SOCKET, such as", "/run/leat/leat.sock");
     if (arguments->command == COMMAND_REPORT && !(arguments->given & BIT(OPTION_SECONDS)))

@@ -16,8 +16,6 @@
 #include "leat/leat.h"
 #include "parts.h"
 
-#define RETENTION_BYTES (1ull << 30)
-
 struct point {
     uint32_t size_bytes, in_flight, rate;
 };
@@ -92,40 +90,19 @@ static int append_points_run(const struct bench_options *options, struct bench_c
     return failed;
 }
 
-/* The log may exist although its creation has failed, so its name says what to delete. */
-static int log_remove(const char *socket, const char *name)
-{
-    struct leat_log_entry entry;
-    char why[256] = "";
-    deployed_hold_signals(true);
-    int rc = leat_log_find(socket, name, &entry);
-    if (rc == LEAT_OK)
-        rc = leat_log_delete(socket, entry.log, why, sizeof(why));
-    deployed_hold_signals(false);
-    if (rc == LEAT_OK || rc == LEAT_ENOTFOUND)
-        return 0;
-    (void)fprintf(stderr, "logbench: the log %s may be left (%s): run leat log rm %s\n", name,
-                  leat_error_text(rc), name);
-    return 1;
-}
-
 static int appends_run(const struct bench_options *options, struct bench_cluster *cluster,
                        const struct bench_limits *limits, cJSON *findings)
 {
-    struct leat_log_entry settings = {.retention_bytes = RETENTION_BYTES, .accepts_replicated = 1};
-    char why[256] = "";
+    struct bench_options both_levels = *options;
     uint32_t log = 0;
-    deployed_name(settings.name);
-    deployed_hold_signals(true);
-    int rc = leat_log_create(options->attach, &settings, DEPLOYED_SETUP_NS, &log, why, sizeof(why));
-    deployed_hold_signals(false);
-    if (rc == LEAT_OK && !options->json)
+    both_levels.replicated = true;
+    int failed = deployed_logs_open(&both_levels, &log);
+    if (!failed && !options->json)
         head_print();
     cluster->log_ids = &log;
-    int failed = rc == LEAT_OK ? append_points_run(options, cluster, limits, findings)
-                               : deployed_fail("cannot create the benchmark's log", rc, why);
+    failed = failed || append_points_run(options, cluster, limits, findings);
     cluster->log_ids = NULL;
-    return log_remove(options->attach, settings.name) || failed;
+    return deployed_logs_close(options) || failed;
 }
 
 /* ---- calls ---- */

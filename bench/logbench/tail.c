@@ -23,6 +23,7 @@
 struct tail_reader {
     const struct bench_options *options;
     const char *socket;
+    uint32_t log;
     int core;
     pthread_t thread;
     atomic_bool ready, *stop;
@@ -38,11 +39,12 @@ static enum leat_ack level_of(const struct bench_options *options)
 static void tail_take(struct tail_reader *self, const struct leat_record *record)
 {
     uint64_t sent_ns, began_ns = atomic_load_explicit(&load_began_ns, memory_order_relaxed);
-    if (began_ns == 0 || record->length < sizeof(sent_ns))
+    if (began_ns == 0 || record->length != self->options->size_bytes)
         return;
     memcpy(&sent_ns, record->data, sizeof(sent_ns));
-    if (sent_ns >= began_ns)
-        leat_histogram_record(&self->latency, leat_clock_monotonic_ns() - sent_ns);
+    uint64_t now_ns = leat_clock_monotonic_ns();
+    if (sent_ns >= began_ns && sent_ns <= now_ns) /* the log of --target may have other writers */
+        leat_histogram_record(&self->latency, now_ns - sent_ns);
 }
 
 static int tail_follow(struct tail_reader *self, struct leat_reader *reader)
@@ -74,7 +76,7 @@ static void *tail_thread(void *context)
     self->rc = leat_attach(&options, &client);
     if (self->rc == LEAT_OK) {
         self->rc =
-            leat_reader_open(client, BENCH_LOG, LEAT_FROM_END, 0, level_of(self->options), &reader);
+            leat_reader_open(client, self->log, LEAT_FROM_END, 0, level_of(self->options), &reader);
         if (self->rc == LEAT_OK) {
             self->rc = tail_follow(self, reader);
             leat_reader_close(reader);
@@ -88,15 +90,14 @@ static void *tail_thread(void *context)
 /* ---- replay ---- */
 
 /* Reads the records of offsets [from, to) at one go. False: an error, said. */
-static bool replay(struct leat_client *client, const struct bench_options *options, uint64_t from,
-                   uint64_t to, struct bench_replay *sum)
+static bool replay(struct leat_client *client, uint32_t log, const struct bench_options *options,
+                   uint64_t from, uint64_t to, struct bench_replay *sum)
 {
     struct leat_reader *reader;
     struct leat_record record;
     if (from >= to)
         return true;
-    int rc =
-        leat_reader_open(client, BENCH_LOG, LEAT_FROM_OFFSET, from, level_of(options), &reader);
+    int rc = leat_reader_open(client, log, LEAT_FROM_OFFSET, from, level_of(options), &reader);
     if (rc != LEAT_OK) {
         fprintf(stderr, "logbench: replay: %s\n", leat_error_text(rc));
         return false;
@@ -118,17 +119,17 @@ static bool replay(struct leat_client *client, const struct bench_options *optio
 
 /* The records are of one size, so positions and offsets keep step: what lies two arenas back is in
  * files only, what lies half an arena back is in memory. */
-static bool replay_all(struct leat_client *client, const struct bench_options *options,
-                       struct bench_tail *tail)
+static bool replay_all(struct leat_client *client, uint32_t log,
+                       const struct bench_options *options, struct bench_tail *tail)
 {
     struct leat_log_info info;
     struct leat_reader *reader;
     uint64_t end_pos, end;
-    int rc = leat_tail(client, BENCH_LOG, level_of(options), &end_pos, &end);
+    int rc = leat_tail(client, log, level_of(options), &end_pos, &end);
     if (rc == LEAT_OK)
-        rc = leat_log_info(client, BENCH_LOG, &info);
+        rc = leat_log_info(client, log, &info);
     if (rc == LEAT_OK)
-        rc = leat_reader_open(client, BENCH_LOG, LEAT_FROM_START, 0, level_of(options), &reader);
+        rc = leat_reader_open(client, log, LEAT_FROM_START, 0, level_of(options), &reader);
     if (rc != LEAT_OK) {
         fprintf(stderr, "logbench: replay: %s\n", leat_error_text(rc));
         return false;
@@ -138,9 +139,10 @@ static bool replay_all(struct leat_client *client, const struct bench_options *o
     double per_byte = (double)(end - first) / (double)(end_pos - info.begin_position);
     uint64_t hot = (uint64_t)(per_byte * (double)info.arena_bytes / 2);
     uint64_t cold_end = end - first > 4 * hot ? end - 4 * hot : first;
-    bool good = replay(client, options, first, cold_end, &tail->files);
+    bool good = replay(client, log, options, first, cold_end, &tail->files);
     for (unsigned i = 0; i < TAIL_REPLAYS && good; i++)
-        good = replay(client, options, end - first > hot ? end - hot : first, end, &tail->memory);
+        good =
+            replay(client, log, options, end - first > hot ? end - hot : first, end, &tail->memory);
     return good;
 }
 
@@ -180,6 +182,7 @@ int tail_run(const struct bench_options *options, const struct bench_cluster *cl
     for (unsigned i = 0; i < options->readers; i++)
         readers[i] = (struct tail_reader){.options = options,
                                           .socket = attach.socket,
+                                          .log = cluster->log_ids[0],
                                           .core = place_client(options, options->clients + i),
                                           .stop = &stop};
     unsigned started = readers_start(readers, options->readers);
@@ -190,7 +193,7 @@ int tail_run(const struct bench_options *options, const struct bench_cluster *cl
     if (failed || bench_interrupted || leat_attach(&attach, &client) != LEAT_OK)
         return 1;
     progress(options, "replaying");
-    failed = !replay_all(client, options, ret_tail);
+    failed = !replay_all(client, cluster->log_ids[0], options, ret_tail);
     leat_detach(client);
     return failed;
 }

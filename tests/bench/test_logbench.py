@@ -152,16 +152,17 @@ def counted_by_the_log(folder):
             done = subprocess.run([LEAT, "tail-position", "1", "--socket", socket, "--json", "--level", "replicated"], capture_output=True, text=True)
             return json.loads(done.stdout)["next_offset"]
         load = ("--attach", socket, "--rate", "500", "--inflight", "64", "--seconds", "1", "--warm", "0.2", *MEMORY)
-        seen = measured(folder, "append", *load, "--no-limits")
+        named = (*load, "--target", "default")
+        seen = measured(folder, "append", *named, "--no-limits")
         check(seen["net"] == "memif" and seen["host"]["pmd"] == "net_memif", f"the node's port: {seen['net']}")
         done = run(folder, "append", *load, "--net", "af_packet", code=(1,))
         check("port is memif, not af_packet" in done.stderr, done.stderr)
         meant = seen["latency_us"]["count"] - seen["behind"]
         check(meant <= records() <= meant + 0.2 * 500 + 10, f"{meant} measured, the log has {records()}")
-        for linger_us in 0, 5000:  # the second run finds the topic
+        for linger_us in 0, 5000:
             seen = measured(folder, "append", *load, "--partitions", "4", "--linger", f"{linger_us}us")
             check((seen["partitions"], seen["linger_us"], seen["errors"]) == (4, linger_us, 0), f"a topic: {seen}")
-        seen, before = measured(folder, "tail", *load, "--readers", "2"), records()
+        seen, before = measured(folder, "tail", *named, "--readers", "2"), records()
         check(seen["net"] == "memif" and seen["host"]["pmd"] == "net_memif", f"the node's port, to readers: {seen['net']}")
         meant = seen["latency_us"]["count"] - seen["behind"]
         check(seen["follow_us"]["count"] == 2 * meant, f"two readers saw {seen['follow_us']['count']} of {meant} each")

@@ -46,7 +46,8 @@ def form(books, hosts):
     check(sum(row["check"] == "peer" for row in result["findings"]) == 2, f"{result}")
     for host in hosts:
         check_encrypted(host)
-    hosts[0].shell("leat log create audited && logbench append --attach /run/leat/leat.sock --seconds 1")
+    hosts[0].shell("leat log create audited && logbench append --attach /run/leat/leat.sock --seconds 1"
+                   " --target default")
     check(json.loads(hosts[1].shell("leat tail-position 1 --json").stdout)["next_offset"] > 0, "logbench's records")
 
 

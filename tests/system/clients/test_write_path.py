@@ -58,7 +58,7 @@ def append(node, log_bytes, *options):
     before, goal = node.answer()["disk"], node.now()["commit_durable"] + log_bytes
     while node.now()["commit_durable"] < goal:
         seen = json.loads(command(LOGBENCH, "append", "--attach", node.socket, "--seconds", "0.5", "--warm", "0",
-                                  "--no-limits", "--quiet", "--json", *options))
+                                  "--target", "default", "--no-limits", "--quiet", "--json", *options))
         check(seen["errors"] == 0, f"{seen}")
     payload = node.now()["counters"]["append_bytes"]
     return payload, {name: count - before[name] for name, count in node.answer()["disk"].items()}
