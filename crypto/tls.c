@@ -306,6 +306,11 @@ bool leat_tls_write(struct leat_tls *tls, const void *bytes, uint32_t length_byt
     return SSL_write(tls->ssl, bytes, (int)length_bytes) == (int)length_bytes;
 }
 
+bool leat_tls_update_key(struct leat_tls *tls)
+{
+    return SSL_key_update(tls->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) == 1;
+}
+
 enum leat_tls_state leat_tls_read(struct leat_tls *tls, void *bytes, uint32_t length_bytes)
 {
     ERR_clear_error();

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# libleat-service sees only libleat's public headers, and base/layout/run.h.
+# libleat-service sees only libleat's public headers, base/layout/run.h and base/text/endpoint.h.
 apps_crypto_dep = dependency('libcrypto')
 public_client_dep = declare_dependency(link_with: libleat.get_static_lib(), include_directories: inc_leat,
   dependencies: base_dep.partial_dependency(link_args: true, links: true))

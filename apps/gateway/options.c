@@ -109,7 +109,7 @@ bool gateway_address_parse(const char *text, struct gateway_address *ret_address
 {
     struct leat_endpoint given;
     _Static_assert(sizeof(given.host) == sizeof(ret_address->host), "any host fits");
-    if (!leat_parse_endpoint(text, &given) || !given.host[0] || given.port == 0)
+    if (!leat_parse_server(text, 0, &given))
         return false;
     ret_address->port = given.port;
     memcpy(ret_address->host, given.host, sizeof(given.host));

@@ -72,7 +72,7 @@ bool keeper_metrics_start(const char *address, const struct keeper *keeper)
                              .health = health_write,
                              .context = keeper,
                              .takes_any_method = true};
-    if (!leat_parse_listen(address, LEAT_LISTEN_LAX, &http.address)) {
+    if (!leat_parse_listen(address, 0, &http.address)) {
         keeper_say("--metrics is '%s', expected an address and a port such as 127.0.0.1:9465",
                    address);
         return false;

@@ -56,22 +56,6 @@ bool leat_parse_option(const char *text, enum leat_unit unit, uint64_t min, uint
 
 /* ---- addresses ---- */
 
-bool leat_parse_endpoint(const char *text, struct leat_endpoint *ret_endpoint)
-{
-    const char *colon = strrchr(text, ':');
-    uint64_t port = 0;
-    if (!colon || count_read(colon + 1, &port) != LEAT_PARSED || port > UINT16_MAX)
-        return false;
-    size_t brackets = text[0] == '[' && colon[-1] == ']';
-    size_t length = (size_t)(colon - text) - 2 * brackets;
-    if (length >= sizeof(ret_endpoint->host) || (brackets && length == 0) ||
-        strcspn(text, ", /") < (size_t)(colon - text))
-        return false;
-    *ret_endpoint = (struct leat_endpoint){.port = (uint16_t)port};
-    memcpy(ret_endpoint->host, text + brackets, length);
-    return true;
-}
-
 bool leat_parse_listen(const char *text, unsigned flags, struct sockaddr_storage *ret_address)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
@@ -80,7 +64,8 @@ bool leat_parse_listen(const char *text, unsigned flags, struct sockaddr_storage
     struct addrinfo *found = NULL;
     struct in_addr dotted;
     char port[8];
-    if (!leat_parse_endpoint(text, &given) || (given.port == 0 && !(flags & LEAT_LISTEN_ANY_PORT)))
+    if (!leat_split_endpoint(text, &given) || !given.has_port ||
+        (given.port == 0 && !(flags & LEAT_LISTEN_ANY_PORT)))
         return false;
     const char *host = !given.host[0]                         ? "0.0.0.0"
                        : strcmp(given.host, "localhost") == 0 ? "127.0.0.1"
@@ -88,7 +73,7 @@ bool leat_parse_listen(const char *text, unsigned flags, struct sockaddr_storage
     bool is_usual =
         text[0] == '[' ? strchr(host, ':') != NULL : inet_pton(AF_INET, host, &dotted) == 1;
     (void)snprintf(port, sizeof(port), "%u", given.port);
-    if ((!is_usual && !(flags & LEAT_LISTEN_LAX)) || getaddrinfo(host, port, &hints, &found) != 0)
+    if (!is_usual || getaddrinfo(host, port, &hints, &found) != 0)
         return false;
     memset(ret_address, 0, sizeof(*ret_address));
     memcpy(ret_address, found->ai_addr, found->ai_addrlen);

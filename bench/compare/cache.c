@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text/endpoint.h"
 #include "load.h"
 
 #define CONNECTIONS  50u
@@ -45,13 +46,10 @@ static _Noreturn void die(const char *why)
 
 static redisContext *connect_one(void)
 {
-    char host[128];
-    (void)snprintf(host, sizeof(host), "%s", options.address);
-    char *port = strchr(host, ':');
-    if (!port)
+    struct leat_endpoint server;
+    if (!leat_parse_server(options.address, 0, &server))
         die("expected HOST:PORT");
-    *port++ = 0;
-    redisContext *context = redisConnect(host, (int)strtol(port, NULL, 10));
+    redisContext *context = redisConnect(server.host, server.port);
     if (!context || context->err)
         die(context ? context->errstr : "out of memory");
     return context;

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text/endpoint.h"
 #include "load.h"
 
 #define CONNECTIONS_MAX 64u
@@ -83,12 +84,9 @@ static void on_timer(uv_timer_t *timer)
 
 static void connect_all(void)
 {
-    char host[128];
-    snprintf(host, sizeof(host), "%s", client.options.address);
-    char *port = strchr(host, ':');
-    if (!port)
+    struct leat_endpoint server;
+    if (!leat_parse_server(client.options.address, 0, &server))
         die("--address", "expected HOST:PORT");
-    *port++ = '\0';
     uint32_t window = client.options.in_flight;
     client.count = window < CONNECTIONS_MAX ? window : CONNECTIONS_MAX;
     for (unsigned i = 0; i < client.count; i++) {
@@ -96,7 +94,7 @@ static void connect_all(void)
         connection->share = window / client.count + (i < window % client.count);
         if (connection->share > BATCH_MAX)
             die("--inflight", "at most 65536");
-        connection->context = redisAsyncConnect(host, atoi(port));
+        connection->context = redisAsyncConnect(server.host, server.port);
         if (!connection->context || connection->context->err)
             die(client.options.address, connection->context ? connection->context->errstr : "");
         redisLibuvAttach(connection->context, &client.loop);

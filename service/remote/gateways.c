@@ -10,26 +10,19 @@
 #include <stdlib.h>
 
 #include "base/system/loopback.h"
+#include "base/text/endpoint.h"
 
 #define LOGIN_BYTES 512u
 #define CLEARTEXT   "http://"
 
-/* An IPv6 address is in brackets. */
 static bool name_parse(struct gateway_name *name)
 {
-    const char *host = name->text, *colon = strrchr(host, ':');
-    if (!colon || strlen(colon + 1) >= sizeof(name->port) ||
-        colon[1 + strspn(colon + 1, "0123456789")] != 0)
+    struct leat_endpoint given;
+    if (!leat_parse_server(name->text, 0, &given))
         return false;
-    size_t length = (size_t)(colon - host);
-    unsigned long port = strtoul(colon + 1, NULL, 10);
-    if (length >= 2 && host[0] == '[' && colon[-1] == ']')
-        host++, length -= 2;
-    else if (strcspn(host, ":/[]") < length)
-        return false;
-    memcpy(name->host, host, length);
-    memcpy(name->port, colon + 1, strlen(colon + 1));
-    return length > 0 && port > 0 && port <= UINT16_MAX;
+    memcpy(name->host, given.host, sizeof(given.host));
+    (void)snprintf(name->port, sizeof(name->port), "%u", given.port);
+    return true;
 }
 
 static int names_parse(struct gateways *gateways, const char *list, char *why)

@@ -4,8 +4,10 @@
  */
 #include <inttypes.h>
 #include <netdb.h>
+#include <regex.h>
 
 #include "../unit_test.h"
+#include "base/rng.h"
 #include "base/text/parse.h"
 #include "base/text/parse_option.h"
 #include "base/text/suggest.h"
@@ -236,29 +238,84 @@ static void test_options(void **state)
 
 static void test_listen_addresses(void **state)
 {
-    static const char *const rows[][3] = {
-        /* the text, its host, and its host with LEAT_LISTEN_LAX */
-        {":80", "0.0.0.0", "0.0.0.0"},
-        {"localhost:080", "127.0.0.1", "127.0.0.1"},
-        {"[::1]:80", "::1", "::1"},
-        {"::1:80", "", "::1"},
-        {"127.1:80", "", "127.0.0.1"},
-        {"[]:80", "", ""},
-        {"80", "", ""},
-        {":0", "", ""},
-        {":65616", "", ""},
-        {"[:", "", ""},
+    static const char *const rows[][2] = {
+        /* the text and its host */
+        {":80", "0.0.0.0"},  {"localhost:080", "127.0.0.1"},
+        {"[::1]:80", "::1"}, {"::1:80", ""},
+        {"127.1:80", ""},    {"[]:80", ""},
+        {"80", ""},          {":0", ""},
+        {":65616", ""},      {"[:", ""},
     };
     (void)state;
-    for (size_t i = 0; i < 2 * COUNT(rows); i++) {
+    for (size_t i = 0; i < COUNT(rows); i++) {
         struct sockaddr_storage address;
         char host[64] = "", port[8] = "";
-        if (leat_parse_listen(rows[i / 2][0], i % 2 ? LEAT_LISTEN_LAX : 0, &address))
+        if (leat_parse_listen(rows[i][0], 0, &address))
             (void)getnameinfo((struct sockaddr *)&address, sizeof(address), host, sizeof(host),
                               port, sizeof(port), NI_NUMERICHOST | NI_NUMERICSERV);
-        assert_string_equal(host, rows[i / 2][1 + i % 2]);
+        assert_string_equal(host, rows[i][1]);
         assert_string_equal(port, host[0] ? "80" : "");
     }
+}
+
+static void test_server_addresses(void **state)
+{
+    static const struct {
+        const char *text, *host; /* NULL: refused */
+        uint16_t port;
+    } rows[] = {
+        {"db1", "db1", 7500},      {"db1:80", "db1", 80},
+        {"[::1]", "::1", 7500},    {"[::1]:80", "::1", 80},
+        {"::1:7600", NULL, 0},     {"::1", NULL, 0},
+        {":80", NULL, 0},          {"db1:", NULL, 0},
+        {"db1:0", NULL, 0},        {"db1:+80", NULL, 0},
+        {" db1", NULL, 0},         {"db1:80 ", NULL, 0},
+        {"[::1]80", NULL, 0},      {"", NULL, 0},
+        {"tcp://db1:80", NULL, 0}, {"db1:18446744073709551696", NULL, 0},
+    };
+    (void)state;
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        struct leat_endpoint given = {0};
+        assert_int_equal(leat_parse_server(rows[i].text, 7500, &given), rows[i].host != NULL);
+        assert_string_equal(given.host, rows[i].host ? rows[i].host : "");
+        assert_int_equal(given.port, rows[i].port);
+    }
+    assert_false(leat_parse_server("db1", 0, &(struct leat_endpoint){0}));
+}
+
+/* The grammar as a regular expression decides what is an address, and where its parts are. */
+static void test_endpoints_follow_their_grammar(void **state)
+{
+    static const char *const pieces[] = {"[",  "]",     ":",     ":", "::1", "db", "10.0.0.1", "0",
+                                         "80", "65535", "65536", ",", "/",   " ",  "%eth0",    "-"};
+    struct leat_rng rng = {1};
+    unsigned accepted = 0;
+    regex_t grammar;
+    (void)state;
+    assert_int_equal(
+        regcomp(&grammar, "^(\\[([^][,/ ]+)]|([^][,/ :]*))(:([0-9]+))?$", REG_EXTENDED), 0);
+    for (unsigned round = 0; round < 20000; round++) {
+        char text[64] = "";
+        regmatch_t parts[6];
+        struct leat_endpoint given = {0};
+        for (size_t left = leat_rng_below(&rng, 7), at = 0; left > 0; left--)
+            at += (size_t)snprintf(text + at, sizeof(text) - at, "%s",
+                                   pieces[leat_rng_below(&rng, COUNT(pieces))]);
+        const bool matches = regexec(&grammar, text, COUNT(parts), parts, 0) == 0;
+        const bool has_port = matches && parts[5].rm_so >= 0;
+        const double port = has_port ? strtod(text + parts[5].rm_so, NULL) : 0;
+        assert_int_equal(leat_split_endpoint(text, &given), matches && port <= UINT16_MAX);
+        if (!matches || port > UINT16_MAX)
+            continue;
+        const regmatch_t host = parts[parts[2].rm_so >= 0 ? 2 : 3];
+        text[host.rm_eo] = 0;
+        assert_string_equal(given.host, text + host.rm_so);
+        assert_int_equal(given.has_port, has_port);
+        assert_int_equal(given.port, (unsigned)port);
+        accepted += has_port;
+    }
+    regfree(&grammar);
+    assert_true(accepted > 100);
 }
 
 int main(void)
@@ -271,6 +328,8 @@ int main(void)
         cmocka_unit_test(test_printed_amounts_read_back),
         cmocka_unit_test(test_options),
         cmocka_unit_test(test_listen_addresses),
+        cmocka_unit_test(test_server_addresses),
+        cmocka_unit_test(test_endpoints_follow_their_grammar),
         cmocka_unit_test(test_suggestions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

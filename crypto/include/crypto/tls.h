@@ -56,6 +56,8 @@ const char *leat_tls_reason(const struct leat_tls *tls);
 
 /* The rest needs LEAT_TLS_DONE. */
 bool leat_tls_write(struct leat_tls *tls, const void *bytes, uint32_t length_bytes);
+/* The next write tells the peer of a new key, and uses it (RFC 8446, section 4.6.3). */
+bool leat_tls_update_key(struct leat_tls *tls);
 /* Reads exactly so many bytes of application data. Returns LEAT_TLS_DONE, or why not. */
 enum leat_tls_state leat_tls_read(struct leat_tls *tls, void *bytes, uint32_t length_bytes);
 /* Reads what has arrived, which may be nothing. Returns LEAT_TLS_DONE, or why not. */

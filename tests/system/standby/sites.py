@@ -164,12 +164,14 @@ class Host(Program):
 class Link:
     """One end of a link, with the certificate of `node_id`. It is the follower's if it is given a server."""
 
-    def __init__(self, folder: str, node_id: int, other: Server | socket.socket, version: int = 1) -> None:
+    def __init__(self, folder: str, node_id: int, other: Server | socket.socket, version: int = 1,
+                 on_message: Callable[..., None] | None = None) -> None:
         is_server = isinstance(other, socket.socket)
         plain = other if isinstance(other, socket.socket) else socket.create_connection((HOST, other.port))
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if is_server else ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        setattr(context, "_msg_callback", on_message)
         context.load_cert_chain(f"{folder}/node{node_id}.crt", f"{folder}/node{node_id}.key")
         with plain:
             plain.sendall(b"LEATLINK" + struct.pack("<II", version, node_id))

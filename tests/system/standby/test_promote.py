@@ -7,6 +7,7 @@ import json
 import os
 import re
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
@@ -20,10 +21,10 @@ from disks import Disk
 from fake_store import FakeStore
 from members import (MIB, Load, add_client, ask, audit, create, fill, healthy, refused, replicas, run, settings, states,
                      until)
-from objects import Keeper
+from objects import HOST, Keeper
 from promotions import (SMALL, Main, Standby, directory_of, end, following, found, is_empty, secure, segments, standby,
                         start_recovered)
-from sites import issue
+from sites import issue, sealed
 from test_encryption import section
 from test_owners import same
 from test_recover import records, recover, recover_all, reports
@@ -339,6 +340,25 @@ def a_standby_host_is_not_formatted(cluster: Cluster) -> None:
         refuses(site.node, "status", saying="was promoted already")
 
 
+def sb10_guards_that_cannot_tell_refuse(cluster: Cluster) -> None:
+    with lost_main(cluster) as (site, _), socket.create_server((HOST, 0)) as alive:
+        node, cut, off = site.node, directory_of(site.node) / "cut", site.main.addresses[0]
+        end(site.followers[node])
+        refuses(node, "follow", "--from", "::1:7600", saying="in brackets", code=2)
+        cut.write_bytes(sealed(cut.read_bytes().replace(off.encode(), b"::1:7600".ljust(len(off), b"\0"))))
+        refuses(node, *PROMOTE, saying="cannot tell whether the main site's server at '::1:7600' is off")
+        refuses(node, *PROMOTE, "--from", f"{off},no..name", saying="server at no..name is off")  # asks no name server
+        refuses(node, *PROMOTE, "--from", f"{off},{HOST}:{alive.getsockname()[1]}", saying="answers")
+
+        directory_of(node).rename(aside := Path(node.data + ".aside"))
+        directory_of(node).symlink_to(directory_of(node))  # it cannot be opened
+        done = subprocess.run([LEAT, "format", "--config", node.config], capture_output=True, text=True, check=False)
+        check(done.returncode == 1 and "cannot tell" in done.stderr and is_empty(node.data), f"{done}")
+        directory_of(node).unlink()
+        aside.rename(directory_of(node))
+        same(standby(node, *PROMOTE, "--from", off)["lost"], [1])
+
+
 def bytes_written(node: Node, place: Path) -> int:
     """By a drill's promotion and recovery. The shell's counter includes its children."""
     script = ('"$0" standby promote --config "$1" --drill "$2" && "$0" recover --config "$2/leat.yaml" --lost 1 --yes '
@@ -514,6 +534,7 @@ TESTS = [
     ("sb15 a recovery needs every host and no drill", sb15_a_recovery_needs_every_host_and_no_drill, settings(1)),
     ("sb15 hosts with different histories are not joined", sb15_hosts_with_different_histories_are_not_joined,
      settings(3)),
+    ("sb10 guards that cannot tell refuse", sb10_guards_that_cannot_tell_refuse, settings(1)),
     ("a standby host is not formatted", a_standby_host_is_not_formatted, settings(1)),
     ("the bytes of a promotion do not grow with sealed segments",
      the_bytes_of_a_promotion_do_not_grow_with_sealed_segments, settings(1)),

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import threading
 import time
+from pathlib import Path
 
 import folders  # noqa: F401
 import relay
@@ -23,6 +24,8 @@ from test_backup import append, append_mib
 from test_backup_cut import has_first_segment, overtake
 from test_follow import flip
 from test_owners import same
+
+KEY_UPDATE = 24  # RFC 8446, section 4
 
 
 class Watch(Relay):
@@ -246,6 +249,53 @@ def refused_servers(cluster):
     host.catch_up()
 
 
+def revoked_before_the_copy(cluster):
+    """The cut that tells of the revocation is never stored."""
+    node = found(cluster)
+    gate, old = Gate(Server(node)), os.path.join(cluster.dir, "old")
+    os.mkdir(old)
+    for name in "ca.crt", "ca.key":
+        shutil.copy(f"{cluster.dir}/{name}", old)
+    issue(old, cluster.uuid, 1, serial=2)
+    gate.shown = old, 1
+    run(node, "cert", "revoke", 1, "--serial", 2)
+    host = Host(cluster).follow(gate)
+    host.is_delayed("its certificate is revoked")
+    check(not (host.dir / "cut").exists(), "a revoked server has fed the standby")
+
+
+def withdrawn_authority(cluster):
+    """The server and the follower have their own files, as on two hosts."""
+    node = found(cluster)
+    far, new = os.path.join(cluster.dir, "far"), os.path.join(cluster.dir, "new")
+    issue(new, cluster.uuid, 1, 101)
+    os.mkdir(far)
+    for name in "node101.crt", "node101.key":
+        shutil.copy(f"{cluster.dir}/{name}", far)
+    Path(far, "ca.crt").write_bytes(b"".join(Path(folder, "ca.crt").read_bytes() for folder in (cluster.dir, new)))
+    host = Host(cluster, 101, far).follow(Server(node))
+    host.catch_up()
+    for name in "node1.crt", "node1.key", "ca.crt":
+        shutil.copy(f"{new}/{name}", cluster.dir)
+    host.is_delayed("unknown ca")
+    for name in "node101.crt", "node101.key":
+        shutil.copy(f"{new}/{name}", far)
+    host.catch_up()
+    issue(other := os.path.join(cluster.dir, "other"), cluster.uuid, 101)
+    for name in "node101.crt", "node101.key", "ca.crt":
+        shutil.copy(f"{other}/{name}", far)
+    host.is_delayed("not signed by a CA")
+
+
+def keys_are_updated(cluster):
+    node, kinds = found(cluster), []
+    with open(node.config, encoding="utf-8") as config:
+        Path(node.config).write_text(config.read().replace(".key}", ".key, rekey: 1s}"), encoding="utf-8")
+    with contextlib.closing(Link(cluster.dir, 101, Server(node), on_message=lambda *facts: kinds.append(facts[4]))) as link:
+        until(lambda: link.ask(TAKE) and KEY_UPDATE in kinds, "a new key")
+        link.take()
+
+
 def own_replicas(cluster):
     one = found(cluster)
     logs = {node: create(one, f"on{node.id}", on=[node.id]) for node in cluster.nodes}
@@ -331,6 +381,9 @@ TESTS = [
     ("an older follower is refused", older_follower, settings(1)),
     ("sb11 a server accepts only the listed certificates", refused_followers, settings(1)),
     ("sb11 a follower refuses a removed or revoked server", refused_servers, settings(1)),
+    ("sb11 a revoked server gives no frames", revoked_before_the_copy, settings(1)),
+    ("sb11 a withdrawn CA ends the link", withdrawn_authority, settings(1)),
+    ("a link gets new keys", keys_are_updated, settings(1)),
     ("sb12 each log comes from a node that has it", own_replicas, settings()),
     ("sb12 an address passes to another node", address_of_another_node, settings(5)),
     ("another server stands in for a damaged replica or a dead node", failing_nodes, settings()),

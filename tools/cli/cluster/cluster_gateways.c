@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/text/endpoint.h"
 #include "cluster/cluster.h"
 #include "dataplane/clock.h"
 
@@ -242,10 +243,11 @@ void cluster_gateways_put_status(const struct cluster *cluster)
 
 void cluster_gateways_put_next(const struct cluster *cluster)
 {
+    struct leat_endpoint given;
     char address[ADDRESS_BYTES];
     for (unsigned kind = 0; kind < CLUSTER_GATEWAY_KINDS; kind++) {
         if (kinds[kind].client && gateway_address(cluster, 0, kind, address) &&
-            strchr(address, ':'))
-            printf("  %s%s\n", kinds[kind].client, strrchr(address, ':') + 1);
+            leat_parse_server(address, 0, &given))
+            printf("  %s%u\n", kinds[kind].client, given.port);
     }
 }

@@ -15,6 +15,7 @@
 
 #include "base/system/loopback.h"
 #include "base/system/now.h"
+#include "base/text/endpoint.h"
 
 #define REQUEST_BYTES 2048
 
@@ -46,6 +47,8 @@ bool lock_link_open(struct lock_link *link)
             return false;
         link->server_count++;
         lock_link_move(link);
+        if (!leat_parse_server(link->server, 0, &(struct leat_endpoint){0}))
+            return false;
     } while (link->next != link->servers);
     lock_link_move(link);
     return true;

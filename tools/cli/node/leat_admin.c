@@ -241,9 +241,12 @@ static int format_refuse_standby(const struct leat_config *config)
     struct standby_directory directory;
     char path[STANDBY_PATH_BYTES];
     standby_default_path(config->data_dir, path);
-    bool is_standby =
-        standby_open(&directory, path, false) == LEAT_OK && !standby_is_promoted(&directory);
+    int rc = standby_open(&directory, path, false);
+    bool is_standby = rc == LEAT_OK && !standby_is_promoted(&directory);
     standby_close(&directory);
+    if (rc != LEAT_OK && rc != LEAT_ENOLOG)
+        return cli_fail(CLI_FAILED, rc, "format: cannot tell whether this host is a standby: %s",
+                        directory.error);
     if (!is_standby)
         return CLI_OK;
     return cli_fail(CLI_FAILED, LEAT_EEXISTS,

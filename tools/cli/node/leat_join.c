@@ -56,14 +56,14 @@ struct join {
 
 static int address_split(struct join *join, const char *text)
 {
-    const char *colon = strchr(text, ':');
-    struct leat_endpoint given = {0};
-    if (colon && (!leat_parse_endpoint(text, &given) || given.port == 0 || strchr(given.host, ':')))
+    struct leat_endpoint given;
+    if (!leat_split_endpoint(text, &given) || (given.has_port && given.port == 0) ||
+        strchr(given.host, ':'))
         return cli_usage(&join->common,
                          "ADDRESS is '%s', expected an IPv4 address or a host name, and optionally "
                          ":PORT from 1 to 65535",
                          text);
-    (void)snprintf(join->address, sizeof(join->address), "%s", colon ? given.host : text);
+    (void)snprintf(join->address, sizeof(join->address), "%s", given.host);
     join->node.address = join->address;
     join->node.port = given.port;
     return CLI_OK;

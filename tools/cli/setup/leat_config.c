@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/text/endpoint.h"
 #include "setup/leat_cert.h"
 #include "common/leat_cli.h"
 #include "node/config.h"
@@ -88,17 +89,15 @@ static void put_quoted(FILE *file, const char *before, const char *text, const c
 
 static void put_node(FILE *file, const struct plan *plan, unsigned index)
 {
-    char host[WORD_BYTES];
+    struct leat_endpoint given = {0};
     struct in_addr address;
-    uint64_t number = 0;
-    memcpy(host, plan->hosts.items[index], sizeof(host));
-    char *port = strchr(host, ':');
-    if (port && cli_number(port + 1, UINT32_MAX, &number))
-        *port = 0;
+    const char *host = plan->hosts.items[index]; /* the check of the file refuses a malformed one */
+    if (leat_split_endpoint(host, &given))
+        host = given.host;
     (void)fprintf(file, "  - {id: %u, ", index + 1);
     put_quoted(file, inet_pton(AF_INET, host, &address) == 1 ? "ip: " : "host: ", host, "");
-    if (port && *port == 0)
-        (void)fprintf(file, ", port: %" PRIu64, number);
+    if (given.has_port)
+        (void)fprintf(file, ", port: %u", given.port);
     if (plan->racks.count > 0)
         put_quoted(file, ", rack: ", plan->racks.items[index], "");
     (void)fputs("}\n", file);

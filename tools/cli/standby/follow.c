@@ -119,7 +119,7 @@ static void round_tell(int rc)
     static bool is_told = true; /* so that the first cut is told */
     if (rc == LEAT_OK && is_told)
         cli_say(CLI_OK, "standby follow: stored a cut of %u logs from %s",
-                follower.stored->log_count, follower.servers[follower.chosen].name);
+                follower.stored->log_count, follower.servers[follower.chosen].address.name);
     is_told &= rc != LEAT_OK;
     if (rc >= LEAT_OK || (told_ns != 0 && standby_now_ns() - told_ns < TELL_NS))
         return;
@@ -198,7 +198,8 @@ static int options_check(const struct cli_common *common, const char *listen, co
         return cli_usage(common, "--from is too long, expected less than %u bytes",
                          STANDBY_FROM_BYTES);
     if (!follow_servers_parse(&follower, &item))
-        return cli_usage(common, "--from has '%.*s', expected up to %u servers as HOST[:PORT],...",
+        return cli_usage(common,
+                         "--from has '%.*s', expected up to %u servers as " STANDBY_ADDRESS_FORM,
                          (int)strcspn(item, ","), item, LEAT_NODES_MAX);
     if (interval_ns < 10 * STANDBY_MS_NS || interval_ns > 60 * STANDBY_SECOND_NS)
         return cli_usage(common, "--interval is %gs, expected 10ms to 1m",

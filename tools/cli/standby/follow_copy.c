@@ -111,9 +111,9 @@ static int range_receive(struct request *request, uint32_t at)
         return standby_fail(link->error, LEAT_EPROTO, "it sent a message out of turn");
     follower->copies[index].has_diverged |= message.error == LEAT_ECHAIN;
     if (message.error != LEAT_OK)
-        error_note(request,
-                   FOLLOW_FAIL(follower, message.error, "%s: log '%s': %s", request->server->name,
-                               follower->target->logs[index].row.name, message.text));
+        error_note(request, FOLLOW_FAIL(follower, message.error, "%s: log '%s': %s",
+                                        request->server->address.name,
+                                        follower->target->logs[index].row.name, message.text));
     return LEAT_OK;
 }
 

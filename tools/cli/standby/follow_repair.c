@@ -85,10 +85,11 @@ static int segment_fetch(struct repair *repair, struct follow_server *server)
     if (rc != LEAT_OK)
         return follow_server_fail(follower, server, rc);
     if (message.error != LEAT_OK)
-        return FOLLOW_FAIL(follower, message.error, "%s: %s", server->name, message.text);
+        return FOLLOW_FAIL(follower, message.error, "%s: %s", server->address.name, message.text);
     return repair_fits(repair)
                ? LEAT_OK
-               : FOLLOW_FAIL(follower, LEAT_ECHAIN, "%s: it has other records there", server->name);
+               : FOLLOW_FAIL(follower, LEAT_ECHAIN, "%s: it has other records there",
+                             server->address.name);
 }
 
 static int servers_fetch(struct repair *repair, const struct standby_log *placed)

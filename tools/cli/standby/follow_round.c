@@ -32,7 +32,7 @@ static int cut_judge(struct follower *follower, const struct standby_cut *cut)
     const struct follow_server *server = &follower->servers[follower->chosen];
     if (!leat_uuid_equal(&cut->cluster, &follower->config->cluster))
         return FOLLOW_FAIL(follower, LEAT_ECLUSTER, "%s: its cut is of another cluster",
-                           server->name);
+                           server->address.name);
     if (!stored)
         return LEAT_OK;
     if (cut->history != stored->history) {
@@ -56,7 +56,7 @@ static int cut_judge(struct follower *follower, const struct standby_cut *cut)
     }
     if (!is_older)
         return LEAT_OK;
-    (void)FOLLOW_FAIL(follower, LEAT_EAGAIN, "%s: it has no newer cut", server->name);
+    (void)FOLLOW_FAIL(follower, LEAT_EAGAIN, "%s: it has no newer cut", server->address.name);
     return FOLLOW_UNCHANGED;
 }
 
@@ -169,6 +169,7 @@ static void space_explain(struct follower *follower)
 
 static int target_copy(struct follower *follower)
 {
+    follow_servers_judge(follower);
     follow_sweep(follower); /* what a trim has overtaken makes room first */
     int rc = chains_judge(follower, follow_copy(follower));
     return rc == LEAT_OK ? target_store(follower) : rc;

@@ -16,45 +16,34 @@
 
 /* ---- --from ---- */
 
-static bool server_parse(struct follow_server *server, const char *text, size_t length)
-{
-    char with_port[sizeof(server->name) + 8];
-    if (length == 0 || length >= sizeof(server->name))
-        return false;
-    memcpy(server->name, text, length);
-    bool has_port = text[length - 1] != ']' && strchr(server->name, ':');
-    (void)snprintf(with_port, sizeof(with_port), "%s:%u", server->name, STANDBY_PORT);
-    return leat_parse_endpoint(has_port ? server->name : with_port, &server->endpoint) &&
-           server->endpoint.host[0] && server->endpoint.port != 0;
-}
-
 bool follow_servers_parse(struct follower *follower, const char **ret_item)
 {
-    for (const char *item = follower->from;; item++) {
-        size_t length = strcspn(item, ",");
-        struct follow_server *server = &follower->servers[follower->server_count];
-        *ret_item = item;
-        if (follower->server_count == LEAT_NODES_MAX || !server_parse(server, item, length))
-            return false;
+    struct standby_address addresses[LEAT_NODES_MAX];
+    follower->server_count = standby_addresses_parse(follower->from, addresses, ret_item);
+    for (uint32_t i = 0; i < follower->server_count; i++) {
+        struct follow_server *server = &follower->servers[i];
+        server->address = addresses[i];
         server->link.socket = -1;
         server->link.sent_bytes = &follower->sent_bytes;
         server->link.received_bytes = &follower->received_bytes;
-        follower->server_count++;
-        item += length;
-        if (*item == 0)
-            return true;
     }
+    return follower->server_count > 0;
 }
 
 /* ---- links ---- */
 
-/* SB11. An id that the cut has never given is a newer node's, or a standby host's. */
-static int server_judge(const struct standby_cut *cut, struct follow_server *server,
-                        uint64_t *ret_serial_min)
+/* An id that the cut has never given is a newer node's, or a standby host's. */
+static bool has_removed(const struct standby_cut *cut, uint32_t node_id)
+{
+    return cut && !standby_cut_node(cut, node_id) && node_id <= cut->last_node_id;
+}
+
+/* SB11. A removal counts from the first cut that has it, before that cut's frames are copied. */
+static int server_judge(const struct follower *follower, const struct standby_cut *cut,
+                        struct follow_server *server)
 {
     const struct standby_node *node = cut ? standby_cut_node(cut, server->node_id) : NULL;
-    *ret_serial_min = node ? node->serial_min : 0;
-    if (cut && !node && server->node_id <= cut->last_node_id)
+    if (has_removed(cut, server->node_id) || has_removed(follower->target, server->node_id))
         return standby_fail(server->link.error, LEAT_EPERM,
                             "it is node %u, which the cluster has removed: take it out of --from",
                             server->node_id);
@@ -66,13 +55,25 @@ static int server_judge(const struct standby_cut *cut, struct follow_server *ser
     return LEAT_OK;
 }
 
+/* So does a revocation. */
+static uint64_t serial_min_of(const struct follower *follower, const struct follow_server *server)
+{
+    const struct standby_cut *cuts[] = {follower->stored, follower->target};
+    uint64_t serial_min = 0;
+    for (unsigned i = 0; i < 2; i++) {
+        const struct standby_node *node =
+            cuts[i] ? standby_cut_node(cuts[i], server->node_id) : NULL;
+        serial_min = larger(serial_min, node ? node->serial_min : 0);
+    }
+    return serial_min;
+}
+
 static int server_connect(struct follower *follower, struct follow_server *server)
 {
     struct standby_link *link = &server->link;
     struct standby_message message;
-    uint64_t serial_min = 0;
     link->silence_ns = CONNECT_NS;
-    int rc = standby_link_connect(link, &server->endpoint);
+    int rc = standby_link_connect(link, &server->address.endpoint);
     if (rc != LEAT_OK || (rc = standby_link_greet(link, follower->config->node_id)) != LEAT_OK ||
         (rc = standby_link_hear(link, &server->node_id)) != LEAT_OK)
         return rc;
@@ -80,9 +81,9 @@ static int server_connect(struct follower *follower, struct follow_server *serve
         return standby_fail(link->error, LEAT_EPERM,
                             "it does not allow this host: add node %u to its --allow",
                             follower->config->node_id);
-    if ((rc = server_judge(follower->stored, server, &serial_min)) != LEAT_OK ||
-        (rc = standby_link_secure(link, follower->config, true, server->node_id, serial_min)) !=
-            LEAT_OK ||
+    if ((rc = server_judge(follower, follower->stored, server)) != LEAT_OK ||
+        (rc = standby_link_secure(link, follower->config, true, server->node_id,
+                                  serial_min_of(follower, server))) != LEAT_OK ||
         (rc = standby_link_receive(link, true, &message)) != LEAT_OK)
         return rc;
     if (message.head.kind != STANDBY_WELCOME)
@@ -102,7 +103,7 @@ int follow_server_fail(struct follower *follower, struct follow_server *server, 
                            "the copy takes longer than a round: the next round continues it");
     if (rc == LEAT_EDEADLINE && follower->server_count > 1)
         server->retry_ns = standby_now_ns() + SKIP_NS;
-    return FOLLOW_FAIL(follower, rc, "%s: %s", server->name, server->link.error);
+    return FOLLOW_FAIL(follower, rc, "%s: %s", server->address.name, server->link.error);
 }
 
 static bool server_is_linked(struct follow_server *server)
@@ -120,7 +121,8 @@ int follow_server_open(struct follower *follower, struct follow_server *server)
     if (server_is_linked(server))
         return LEAT_OK;
     if (standby_now_ns() < server->retry_ns)
-        return FOLLOW_FAIL(follower, server->error, "%s: %s", server->name, server->link.error);
+        return FOLLOW_FAIL(follower, server->error, "%s: %s", server->address.name,
+                           server->link.error);
     int rc = server_connect(follower, server);
     return rc == LEAT_OK ? rc : follow_server_fail(follower, server, rc);
 }
@@ -129,10 +131,9 @@ void follow_servers_judge(struct follower *follower)
 {
     for (uint32_t i = 0; i < follower->server_count; i++) {
         struct follow_server *server = &follower->servers[i];
-        uint64_t serial_min;
         if (server->link.socket >= 0 &&
-            (server_judge(follower->stored, server, &serial_min) != LEAT_OK ||
-             leat_tls_peer_serial(server->link.tls) < serial_min))
+            (server_judge(follower, follower->stored, server) != LEAT_OK ||
+             leat_tls_peer_serial(server->link.tls) < serial_min_of(follower, server)))
             standby_link_close(&server->link);
     }
 }
@@ -141,10 +142,8 @@ void follow_servers_forget(struct follower *follower)
 {
     for (uint32_t i = 0; i < follower->server_count; i++) {
         struct follow_server *server = &follower->servers[i];
-        uint64_t serial_min;
         /* A host that has lost power does not close its link. */
-        if (server_is_linked(server) &&
-            server_judge(follower->target, server, &serial_min) != LEAT_OK)
+        if (server_is_linked(server) && server_judge(follower, follower->target, server) != LEAT_OK)
             standby_link_close(&server->link);
         if (server->link.socket < 0)
             server->node_id = 0;
@@ -190,7 +189,7 @@ static int server_take(struct follower *follower, struct follow_server *server,
         (rc = standby_link_receive(&server->link, true, &message)) != LEAT_OK)
         return follow_server_fail(follower, server, rc);
     if (message.error != LEAT_OK)
-        return FOLLOW_FAIL(follower, message.error, "%s: %s", server->name, message.text);
+        return FOLLOW_FAIL(follower, message.error, "%s: %s", server->address.name, message.text);
     if ((rc = cut_accept(follower, server, &message, time_ns, ret_cut)) != LEAT_OK)
         return follow_server_fail(follower, server, rc);
     return LEAT_OK;

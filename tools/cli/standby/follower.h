@@ -23,8 +23,7 @@
 #define FOLLOW_REPAIR_FILE "segment.new"
 
 struct follow_server {
-    char name[280]; /* as --from has it */
-    struct leat_endpoint endpoint;
+    struct standby_address address;
     struct standby_link link;
     uint32_t node_id; /* 0: not known */
     bool is_follower;
@@ -97,7 +96,7 @@ bool follow_servers_parse(struct follower *follower, const char **ret_item);
 int follow_server_open(struct follower *follower, struct follow_server *server);
 /* Closes a link that has failed, and reports its line. */
 int follow_server_fail(struct follower *follower, struct follow_server *server, int rc);
-/* Closes the links to servers that the stored cut has removed or revoked. */
+/* Closes the links to servers that the stored cut or the target has removed or revoked. */
 void follow_servers_judge(struct follower *follower);
 /* For when no server has given a log. An address may belong to another node by now, so the next
  * attempt also asks each server that has no link (SB12). */

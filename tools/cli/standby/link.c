@@ -17,7 +17,11 @@
 #include "base/compare.h"
 #include "common/leat_cli.h"
 
-#define LOOK_MS 50 /* between two looks at standby_is_over() */
+#define LOOK_MS       50 /* between two looks at standby_is_over() */
+#define FILES_LOOK_NS (100 * STANDBY_MS_NS)
+#define KEY_BATCHES_MAX                                                                            \
+    (1u << 22) /* of four records each; RFC 8446, 5.5, allows 2^24.5 records                       \
+                */
 
 /* ---- the end of the process ---- */
 
@@ -43,6 +47,33 @@ void standby_sleep_until(uint64_t until_ns)
 {
     for (uint64_t now_ns; (now_ns = standby_now_ns()) < until_ns && !standby_is_over();)
         usleep((useconds_t)(least(until_ns - now_ns, LOOK_MS * STANDBY_MS_NS) / 1000 + 1));
+}
+
+/* ---- addresses ---- */
+
+unsigned standby_addresses_parse(const char *list, struct standby_address all[LEAT_NODES_MAX],
+                                 const char **ret_item)
+{
+    for (unsigned count = 0;; count++) {
+        size_t length = strcspn(list, ",");
+        *ret_item = list;
+        if (count == LEAT_NODES_MAX || length >= sizeof(all->name))
+            return 0;
+        (void)snprintf(all[count].name, sizeof(all->name), "%.*s", (int)length, list);
+        if (!leat_parse_server(all[count].name, STANDBY_PORT, &all[count].endpoint))
+            return 0;
+        if (list[length] == 0)
+            return count + 1;
+        list += length + 1;
+    }
+}
+
+int standby_look_up(const struct leat_endpoint *endpoint, struct addrinfo **ret_addresses)
+{
+    char port[8];
+    (void)snprintf(port, sizeof(port), "%u", endpoint->port);
+    return getaddrinfo(endpoint->host, port, &(struct addrinfo){.ai_socktype = SOCK_STREAM},
+                       ret_addresses);
 }
 
 /* ---- the socket ---- */
@@ -118,10 +149,7 @@ static int address_connect(struct standby_link *link, const struct addrinfo *add
 int standby_link_connect(struct standby_link *link, const struct leat_endpoint *endpoint)
 {
     struct addrinfo *addresses;
-    char port[8];
-    (void)snprintf(port, sizeof(port), "%u", endpoint->port);
-    int rc = getaddrinfo(endpoint->host, port, &(struct addrinfo){.ai_socktype = SOCK_STREAM},
-                         &addresses);
+    int rc = standby_look_up(endpoint, &addresses);
     if (rc != 0)
         return standby_fail(link->error, LEAT_ENOTFOUND, "cannot look up its name: %s",
                             gai_strerror(rc));
@@ -176,11 +204,16 @@ int standby_link_hear(struct standby_link *link, uint32_t *ret_node_id)
     return LEAT_OK;
 }
 
+static struct leat_credential_files files_of(const struct leat_config *config)
+{
+    return (struct leat_credential_files){config->security.ca,
+                                          {config->security.certificate, config->security.key}};
+}
+
 int standby_credentials(const struct leat_config *config, struct leat_credentials **ret_credentials,
                         char *error)
 {
-    const struct leat_credential_files files = {
-        config->security.ca, {config->security.certificate, config->security.key}};
+    const struct leat_credential_files files = files_of(config);
     if (!leat_config_is_secure(config))
         return standby_fail(error, LEAT_ECONFIG,
                             "a standby's link needs TLS, and %s has no security.ca: see leat cert "
@@ -225,7 +258,12 @@ static int tls_feed(struct standby_link *link, enum leat_tls_state *ret_state)
 int standby_link_secure(struct standby_link *link, const struct leat_config *config, bool initiates,
                         uint32_t peer_id, uint64_t serial_min)
 {
+    const struct leat_credential_files files = files_of(config);
     struct leat_credentials *credentials = NULL;
+    link->config = config;
+    link->stamp = leat_credentials_stamp(&files); /* before they are read */
+    link->looked_ns = link->keyed_ns = standby_now_ns();
+    link->key_batches = 0;
     int rc = standby_credentials(config, &credentials, link->error);
     if (rc != LEAT_OK)
         return rc;
@@ -245,11 +283,36 @@ int standby_link_secure(struct standby_link *link, const struct leat_config *con
 
 /* ---- messages ---- */
 
+static bool files_have_changed(struct standby_link *link, uint64_t now_ns)
+{
+    const struct leat_credential_files files = files_of(link->config);
+    if (now_ns - link->looked_ns < FILES_LOOK_NS)
+        return false;
+    link->looked_ns = now_ns;
+    return leat_credentials_stamp(&files) != link->stamp;
+}
+
+static bool key_renew(struct standby_link *link, uint64_t now_ns)
+{
+    if (++link->key_batches < KEY_BATCHES_MAX &&
+        now_ns - link->keyed_ns < link->config->security.rekey_ns)
+        return true;
+    link->keyed_ns = now_ns;
+    link->key_batches = 0;
+    return leat_tls_update_key(link->tls);
+}
+
+/* Every request and every record leaves here. */
 int standby_link_flush(struct standby_link *link)
 {
     if (link->queued_bytes == 0)
         return LEAT_OK;
-    if (!leat_tls_write(link->tls, link->queue, link->queued_bytes))
+    uint64_t now_ns = standby_now_ns();
+    if (files_have_changed(link, now_ns))
+        return standby_fail(link->error, LEAT_ECLOSED,
+                            "this host's certificates have changed, so the link needs a new "
+                            "handshake");
+    if (!key_renew(link, now_ns) || !leat_tls_write(link->tls, link->queue, link->queued_bytes))
         return standby_fail(link->error, LEAT_ENOMEM, "TLS cannot encrypt");
     link->queued_bytes = 0;
     return tls_send(link);

@@ -22,8 +22,11 @@
 #define STANDBY_BATCH_BYTES (64u << 10) /* that are encrypted at a time */
 
 struct standby_link {
-    int socket;           /* -1: closed */
-    struct leat_tls *tls; /* NULL: no handshake has begun */
+    int socket;                       /* -1: closed */
+    struct leat_tls *tls;             /* NULL: no handshake has begun */
+    const struct leat_config *config; /* this and the next four are set with `tls` */
+    uint64_t stamp, looked_ns;        /* of the certificates' files */
+    uint64_t keyed_ns, key_batches;   /* of the key that this side sends with */
     uint64_t silence_ns;
     uint64_t until_ns;                             /* no wait goes beyond it; 0: no limit */
     _Atomic uint64_t *sent_bytes, *received_bytes; /* counters of what crosses the network */
@@ -33,6 +36,21 @@ struct standby_link {
     uint8_t wire[STANDBY_BATCH_BYTES + 4096];
     char error[STANDBY_ERROR_BYTES];
 };
+
+#define STANDBY_ADDRESS_FORM "HOST[:PORT], with an IPv6 address in brackets"
+
+struct standby_address {
+    char name[280]; /* as the list has it */
+    struct leat_endpoint endpoint;
+};
+
+/* Reads a list as --from takes it. Returns how many servers it has. 0: *ret_item is no address, or
+ * one too many. */
+unsigned standby_addresses_parse(const char *list, struct standby_address all[LEAT_NODES_MAX],
+                                 const char **ret_item);
+/* Returns getaddrinfo()'s result. */
+struct addrinfo;
+int standby_look_up(const struct leat_endpoint *endpoint, struct addrinfo **ret_addresses);
 
 static inline uint64_t standby_now_ns(void)
 {
@@ -58,7 +76,8 @@ int standby_link_greet(struct standby_link *link, uint32_t node_id);
 /* LEAT_EPROTO: the peer is another program. LEAT_EVERSION: it has another version of the link. */
 int standby_link_hear(struct standby_link *link, uint32_t *ret_node_id);
 /* Reads the files of `config` anew, so that a new certificate needs no restart. `serial_min` is the
- * lowest that the peer's certificate may have. */
+ * lowest that the peer's certificate may have. The link fails once one of those files changes, so
+ * that no peer outlasts the CA that admitted it. */
 int standby_link_secure(struct standby_link *link, const struct leat_config *config, bool initiates,
                         uint32_t peer_id, uint64_t serial_min);
 

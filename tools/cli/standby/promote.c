@@ -15,11 +15,10 @@
 #include "standby/state.h"
 #include "standby/sweep.h"
 
-#define PROBE_NS    (3 * CLI_SECOND_NS / 2) /* TCP repeats a lost SYN after a second */
 #define FOLLOWER_NS (30 * CLI_SECOND_NS)
 
 static const char promote_help[] =
-    "usage: leat standby promote --config FILE --main-is-off [--dir DIR] [--json]\n"
+    "usage: leat standby promote --config FILE --main-is-off [--from LIST] [--dir DIR] [--json]\n"
     "       leat standby promote --config FILE --drill DIR [--dir DIR] [--json]\n"
     "\n"
     "Makes a node's data directory from the standby's cut. Records behind the cut are lost.\n"
@@ -31,6 +30,10 @@ static const char promote_help[] =
     "  4. When leat health succeeds, delete the standby's directory.\n"
     "\n"
     "  --main-is-off  end the following for good; refused while a server of the main site answers\n"
+    "                 or cannot be called\n"
+    "  --from LIST    the main site's servers, if their names no longer resolve (default: those "
+    "of\n"
+    "                 leat standby follow --from)\n"
     "  --drill DIR    make a node to test with, while the main site and the following go on. It\n"
     "                 gets DIR/leat.yaml, DIR/data and DIR/leat.sock, and the node's own address.\n"
     "                 Use that file for step 3. Afterwards stop the node, and delete DIR and the\n"
@@ -48,6 +51,7 @@ struct promoting {
     struct standby_state state;
     struct leat_old_nodes old;
     const char *drill; /* NULL: the main site is off */
+    const char *from;  /* NULL: the cut's */
 };
 
 static int drill(struct promoting *promoting)
@@ -77,7 +81,8 @@ static int node_write(struct promoting *promoting)
 static int take_over(struct promoting *promoting)
 {
     struct standby_directory *directory = &promoting->directory;
-    int rc = promote_probe(promoting->cut->from, PROBE_NS, directory->error);
+    int rc =
+        promote_probe(promoting->from ? promoting->from : promoting->cut->from, directory->error);
     if (rc == LEAT_OK && !standby_is_promoted(directory))
         rc = promote_check(&promoting->config, directory, promoting->cut);
     if (rc == LEAT_OK)
@@ -153,6 +158,7 @@ int cli_standby_promote(int count, char **arguments)
     const struct cli_option options[] = {
         {"main-is-off", CLI_FLAG, &main_is_off, NULL},
         {"drill", CLI_TEXT, &promoting.drill, NULL},
+        {"from", CLI_TEXT, &promoting.from, NULL},
         {"dir", CLI_TEXT, &path, NULL},
     };
     int exit_code =
@@ -166,6 +172,8 @@ int cli_standby_promote(int count, char **arguments)
         return cli_usage(&common, "--config FILE is missing");
     if (main_is_off == (promoting.drill != NULL))
         return cli_usage(&common, "expected either --main-is-off or --drill DIR");
+    if (promoting.from && !main_is_off)
+        return cli_usage(&common, "--from needs --main-is-off");
     if (leat_config_read(common.config, &promoting.config, error, STANDBY_ERROR_BYTES) != LEAT_OK)
         return cli_fail(CLI_USAGE, LEAT_ECONFIG, "%s", error);
     standby_default_path(promoting.config.data_dir, usual);

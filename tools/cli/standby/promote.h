@@ -25,8 +25,9 @@ int promote_check(const struct leat_config *config, struct standby_directory *di
 int promote_write(const struct leat_config *config, struct standby_directory *directory,
                   const struct standby_cut *cut, bool is_drill, struct leat_old_nodes *ret_old);
 
-/* SB10. `servers` is a list as --from takes it. LEAT_EINUSE: one accepts a connection. */
-int promote_probe(const char *servers, uint64_t timeout_ns, char *error);
+/* SB10. Succeeds if every server of a list, as --from takes it, was called in vain. LEAT_EINUSE:
+ * one accepts a connection. */
+int promote_probe(const char *list, char *error);
 
 /* Writes PATH/leat.yaml, and replaces `config` with it. */
 int promote_configure_drill(struct leat_config *config, const char *path,

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/system/http.h"
+#include "base/text/endpoint.h"
 #include "top/top.h"
 
 #define WAIT_MS 200
@@ -53,17 +54,11 @@ static bool address_is_loopback(const struct sockaddr_storage *address)
  * Such a request carries that name. Any port is taken, because a tunnel changes it. */
 static bool host_is_loopback(const char *host)
 {
-    char name[INET6_ADDRSTRLEN + 2];
+    struct leat_endpoint given;
     struct in_addr ipv4;
-    size_t length = host[0] == '[' ? strcspn(host, "]") + 1 : strcspn(host, ":");
-    if (length >= sizeof(name) || length > strlen(host))
-        return false;
-    const char *port = host + length;
-    if (port[0] && (port[0] != ':' || port[1 + strspn(port + 1, "0123456789")]))
-        return false;
-    (void)snprintf(name, sizeof(name), "%.*s", (int)length, host);
-    return strcasecmp(name, "localhost") == 0 || strcmp(name, "[::1]") == 0 ||
-           (inet_pton(AF_INET, name, &ipv4) == 1 && ipv4_is_loopback(&ipv4));
+    return leat_split_endpoint(host, &given) &&
+           (strcasecmp(given.host, "localhost") == 0 || strcmp(given.host, "::1") == 0 ||
+            (inet_pton(AF_INET, given.host, &ipv4) == 1 && ipv4_is_loopback(&ipv4)));
 }
 
 /* Each snapshot is printed once. */

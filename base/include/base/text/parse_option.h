@@ -11,6 +11,8 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
+#include "base/text/endpoint.h"
+
 #define LEAT_EXPECTED_BYTES 224u
 
 /* Of an option's value and bounds, and of a number that is typed without a unit. */
@@ -20,17 +22,8 @@ enum leat_unit { LEAT_UNIT_COUNT, LEAT_UNIT_BYTES, LEAT_UNIT_MIB, LEAT_UNIT_MS, 
 bool leat_parse_option(const char *text, enum leat_unit unit, uint64_t min, uint64_t max,
                        uint64_t *ret_value, char expected[LEAT_EXPECTED_BYTES]);
 
-struct leat_endpoint {
-    char host[256]; /* without brackets; may be empty */
-    uint16_t port;  /* may be 0 */
-};
-
-/* HOST:PORT or [HOST]:PORT. */
-bool leat_parse_endpoint(const char *text, struct leat_endpoint *ret_endpoint);
-
 enum leat_listen_flag {
     LEAT_LISTEN_ANY_PORT = 1, /* the port may be 0 */
-    LEAT_LISTEN_LAX = 2,      /* also 127.1:80 and ::1:80, which leat-keeper has always taken */
 };
 
 /* 127.0.0.1:80, localhost:80, [::1]:80, or :80 for every IPv4 address. It looks up no name. */

@@ -5,7 +5,9 @@
   block:
     - name: Promote the host
       ansible.builtin.command:
-        cmd: "{{ leat_as_user }} standby promote --config /etc/leat/leat.yaml --main-is-off --json"
+        cmd: >-
+          {{ leat_as_user }} standby promote --config /etc/leat/leat.yaml --main-is-off --json
+          {{ '--from ' ~ leat_main_servers | quote if leat_main_servers else '' }}
         chdir: /
       register: leat_promoted
       changed_when: not leat_host.is_promoted
