@@ -13,7 +13,7 @@ leat-cluster - run a Leat cluster on this host
 *leat cluster start*|*stop*|*kill* _NODE_++
 *leat cluster add* [*--client*] [*--rack* _NAME_]++
 *leat cluster replace* _NODE_ [*--rack* _NAME_]++
-*leat cluster remove* _NODE_++
+*leat cluster remove* _NODE_ [*--fewer-replicas*]++
 *leat cluster down* [*--purge*]
 
 # DESCRIPTION
@@ -23,8 +23,8 @@ root. All nodes share the host's disk and memory, so the cluster does not surviv
 host. Nothing restarts the nodes after a crash or a reboot: run *leat cluster up* again.
 
 With the default directory, other *leat*(1) commands use the running node with the lowest number.
-*--socket*, *--config*, *$LEAT_SOCKET* and an existing _/run/leat/leat.sock_ take precedence.
-Programs that use *libleat*(3) find it too, unless _/run/leat_ exists; see *leat_attach*(3). Where
+*--socket*, *--config*, *$LEAT_SOCKET* and an existing _/run/leat_ take precedence.
+Programs that use *libleat*(3) find it by the same rule; see *leat_attach*(3). Where
 they would not find the cluster, as with another *--dir*, *up* prints an *export LEAT_SOCKET* line.
 
 # COMMANDS
@@ -60,7 +60,8 @@ they would not find the cluster, as with another *--dir*, *up* prints an *export
 
 *remove* _NODE_
 	Moves the node's replicas away, stops it and deletes its files. If _NODE_ is the new node of an
-	unfinished *add* or *replace*, this cancels that change.
+	unfinished *add* or *replace*, this cancels that change. It needs *--fewer-replicas* where
+	*leat node remove* does.
 
 *down*
 	Stops all nodes and keeps their records.

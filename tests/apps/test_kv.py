@@ -293,8 +293,8 @@ def test_move(cluster):
     clients = [Client(gateway.port) for gateway in gateways]
     total = 0
     for nodes in "2", "1,2,3":
-        move = subprocess.Popen([LEAT, "log", "move", "kv", "--to", nodes, "--socket", cluster.nodes[1].socket],
-                                stdout=subprocess.DEVNULL)
+        move = subprocess.Popen([LEAT, "log", "move", "kv", "--to", nodes, "--fewer-replicas",
+                                 "--socket", cluster.nodes[1].socket], stdout=subprocess.DEVNULL)
         cluster.helpers.append(move)
         for is_over in iter(lambda: move.poll() is not None, None):
             for client in clients:

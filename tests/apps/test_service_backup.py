@@ -93,7 +93,7 @@ def commands_that_were_not_copied(cluster: Cluster) -> None:
     node, dest = cluster.start(), os.path.join(cluster.dir, "backup")
     other = cluster.follower()
     create(node)
-    run(node, "log", "move", "s.in.0", "--to", other.id)
+    run(node, "log", "move", "s.in.0", "--to", other.id, "--fewer-replicas")
     process = serve(node)
     call(node, 1)
     run(node, "backup", dest)

@@ -171,7 +171,7 @@ LINES = [
     "leat --config $DIR/local/node1.yaml node prefer --rack r2 --json",
     "leat --config $DIR/local/node1.yaml node prefer --rack r2 --end --json",
     "leat cluster replace 2 --rack r2 --dir $DIR/local --timeout 60 --json",
-    "leat cluster remove 3 --dir $DIR/local --timeout 60 --json",
+    "leat cluster remove 3 --dir $DIR/local --timeout 60 --json --fewer-replicas",
     "leat cluster add --client --dir $DIR/local --timeout 60 --json", "leat cluster kill 1 --dir $DIR/local --json",
     "leat cluster down --dir $DIR/local --purge --json", "leat lock --help",
     "leat cluster up --dir $DIR/later --no-start --net udp --replicated --encrypt --sql --sql-port 13306 --kv"

@@ -15,6 +15,9 @@ from members import settings
 
 ONE = {"count": 1, **commands.SETTINGS}
 SHOWN = {}  # releases with the same command lines share one run of them
+# The changelog's upgrade steps, applied to a release's lines.
+UPGRADED = {line: f"{line} {option}" for line, option in (
+    ("leat cluster remove 3 --dir $DIR/local --timeout 60 --json", "--fewer-replicas"),)}
 
 
 def program_runs(release, is_upgraded, cluster):
@@ -28,7 +31,7 @@ def program_runs(release, is_upgraded, cluster):
 
 def commands_work(release, cluster):
     recorded = json.loads((release / "commands.json").read_text(encoding="utf-8"))
-    lines = tuple(line for line, _ in recorded)
+    lines = tuple(UPGRADED.get(line, line) for line, _ in recorded)
     tally = os.path.join(BUILD, "tests/compat", f"tally-{release.name}")
     shown = SHOWN[lines] = SHOWN.get(lines) or list(commands.run(cluster, lines, tally))
     wrong = [f"{line[:100]}: no longer {sorted(set(expected) - found)}"

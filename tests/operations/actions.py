@@ -78,7 +78,7 @@ def trim(rack, _rng):
 def move(rack, rng):
     log = rng.choice(rack.logs(rng))
     to = sorted(node.id for node in rng.sample(rack.cluster.nodes, 3))
-    run(rack.home, "log", "move", log, "--to", ",".join(map(str, to)))
+    run(rack.home, "log", "move", log, "--to", ",".join(map(str, to)), "--fewer-replicas")
     row = placement(rack.home, log)
     check(sorted(row["replicas"]) == to, f"the move to {to} has ended: {row}")
     check(all(by_id(rack.cluster, i).now(row["id"]) for i in to), f"a replica of {log} on each of {to}")

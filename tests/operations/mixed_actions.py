@@ -62,7 +62,7 @@ def move(rack, rng):
                       "tally.in.0", "tally.out.0", "direct.in.0", "direct.out.0", "remote.in.0", "remote.out.0",
                       "crowd.in.0", "crowd.out.0"])
     to = ",".join(str(node.id) for node in rng.sample([rack.home, *rack.others()], 3))
-    run(rack.home, "log", "move", log, "--to", to)
+    run(rack.home, "log", "move", log, "--to", to, "--fewer-replicas")
     return f"{log} to {to}"
 
 
@@ -106,7 +106,8 @@ def await_replicas(rack):
 def lose_read_records(rack, doomed):
     """The readers and the standby get records that only the doomed nodes have. Returns the ends before those."""
     for topic in TOPICS:
-        run(rack.home, "log", "move", f"{topic}.0", "--to", ",".join(str(node.id) for node in (rack.home, *doomed)))
+        run(rack.home, "log", "move", f"{topic}.0", "--fewer-replicas",
+            "--to", ",".join(str(node.id) for node in (rack.home, *doomed)))
     rack.stop_programs()
     await_replicas(rack)
     ends = ends_at(rack.home)

@@ -143,7 +143,7 @@ def create(node, name, count=None, on=None):
 
 
 def move(node, log, to, *options):
-    return run(node, "log", "move", log, "--to", ",".join(map(str, to)), *options)
+    return run(node, "log", "move", log, "--to", ",".join(map(str, to)), "--fewer-replicas", *options)
 
 
 def fill(node, log, mib):
@@ -199,7 +199,7 @@ def forget(node):
 
 
 def remove(at, node):
-    run(at, "node", "remove", node.id)
+    run(at, "node", "remove", node.id, "--fewer-replicas")
     forget(node)
 
 

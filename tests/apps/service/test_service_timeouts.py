@@ -15,11 +15,11 @@ from members import ask, placement
 # For a timeout of 100 ms. It is below the shortest patience that an inner wait has, which is one second.
 LONGEST_MS = 900
 ATTACH_REQUEST, CLUSTER_REQUEST, LOG_AT = 1, 16, 8  # base/local/control.h
-CHANGES = ["node drain 1", "node remove 3", "log move default --to 1"]
+CHANGES = ["node drain 1", "node remove 3 --fewer-replicas", "log move default --to 1 --fewer-replicas"]
 COMMANDS = [
     "append", "append --topic t --key k", "txn", "fence default 2", "log create new", "log create new --replicas 3",
-    "log move default --to 1", "topic create new --partitions 1", "topic grow t --partitions 2",
-    "topic compact compacted", "node wait", "node wait 2", "node drain 1", "node remove 3", "verify --transactions",
+    *CHANGES, "topic create new --partitions 1", "topic grow t --partitions 2",
+    "topic compact compacted", "node wait", "node wait 2", "verify --transactions",
     "service create new", "service call s total", "service query s total", "service sessions s", "service snapshot s",
     "service discard s 1", "service skip s 1", "service upgrade s 2", "service resume s", "service close s 1"]
 # The node tries to catch up before it denies a name.

@@ -28,6 +28,7 @@ def state_is_guarded(cluster):
         run(one, "log", "create", log, "--segment", "1MiB")
         run(one, "append", "--log", log, "--raw", "--size", 40, data=record)
         run(three, "tail-position", log)
+    move(one, "counter", [1])  # node 3 must not go by its name
     for log in "sql.db", "sql.empty", "gateway-users", "counter":
         is_guarded(one, log, "state of a service")
         is_guarded(three, log, "state of a service")

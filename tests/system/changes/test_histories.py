@@ -71,7 +71,7 @@ def removal_ends_waits(cluster):
     for reader in readers:
         check(reader.stdout.readline() == "before\n", f"{reader.args} prints something else")
     waiters = [waiter(three, call) for call in CALLS]
-    run(one, "node", "remove", 3)
+    run(one, "node", "remove", 3, "--fewer-replicas")
     end_with(waiters, "LEAT_EREMOVED")
     for reader in readers:
         said = reader.communicate(timeout=30 * PATIENCE)[1]
@@ -85,7 +85,7 @@ def missed_removal(cluster, secure=False):
     one, two, three = start(cluster, secure)
     cluster.level()
     three.stop()
-    run(one, "node", "remove", 3)
+    run(one, "node", "remove", 3, "--fewer-replicas")
     one.stop()
     two.stop()
     three.start()

@@ -118,7 +118,7 @@ def removes_itself(cluster):
     others = [node for node in cluster.nodes if node is not leader]
     lead(leader, 0)
     load = Load(others[:1])
-    run(leader, "node", "remove", leader.id)
+    run(leader, "node", "remove", leader.id, "--fewer-replicas")
     until(lambda: leader.says("was removed from the cluster"), "the removed node to say so")
     for words in ("append",), ("tail",), ("health",), ("node", "wait"):
         answer = ask(leader, *words, code=1, data=b"record\n")
@@ -243,13 +243,21 @@ def refusals_give_reasons(cluster):
     run(one, "node", "upgrade")
     three.kill()
     until(lambda: all(ask(node, "health", code=None)["down"] == [3] for node in (one, two)), "node 3 to count as down")
-    refused(one, "node", "remove", 2, saying=["quorum"])
-    refused(one, "log", "move", 1, "--to", 3, saying=["quorum"])
+    refused(one, "node", "remove", 2, "--fewer-replicas", saying=["quorum"])
+    refused(one, "log", "move", 1, "--to", 3, "--fewer-replicas", saying=["quorum"])
     all_on(one, [1, 2, 3])
     two.kill()
     until(lambda: ask(one, "health", code=None)["down"] == [2, 3], "node 2 to count as down")
     check([row["log"] for row in ask(one, "health", code=1)["leaderless"]] == [0, 1], "leaderless logs")
     refused(one, "node", "remove", 3, saying=["no quorum", "2, 3"])
+
+
+def replicas_are_not_dropped_by_mistake(cluster):
+    one = cluster.start()
+    refused(one, "log", "move", "default", "--to", 2, saying=["1 of its 3 replicas", "--from", "--fewer-replicas"])
+    refused(one, "node", "remove", 3, saying=["log default would have 2 of its 3 replicas", "--fewer-replicas"])
+    check(set(states(one).values()) == {"active"}, f"{states(one)}")
+    all_on(one, [1, 2, 3])
 
 
 def last_node_stays(cluster):
@@ -287,8 +295,9 @@ def only_operators_change_nodes(cluster):
     os.chmod(cluster.dir, 0o755)
     one = cluster.start()
     user = ("setpriv", "--reuid=65531", "--regid=65531", "--clear-groups")
-    for words in (("node", "add", address(cluster, 4)), ("node", "replace", 3), ("node", "remove", 3),
-                  ("node", "cancel", 3), ("node", "drain", 3), ("node", "upgrade"), ("log", "move", 1, "--to", 1)):
+    for words in (("node", "add", address(cluster, 4)), ("node", "replace", 3), ("node", "remove", 3, "--fewer-replicas"),
+                  ("node", "cancel", 3), ("node", "drain", 3), ("node", "upgrade"),
+                  ("log", "move", 1, "--to", 1, "--fewer-replicas")):
         answer = ask(one, *words, code=1, enter=user)
         check(answer["error"] == "LEAT_EPERM", f"{words}: {answer}")
     check(view(one)["feature_level"] == 1, "a refused request raised the level")
@@ -348,6 +357,7 @@ TESTS = [
     ("interrupted changes resume", interrupted_changes_resume, settings(rebuild_rate=SLOWLY)),
     ("changes are cancelled", changes_are_cancelled, settings(rebuild_rate=SLOWLY)),
     ("refusals give reasons", refusals_give_reasons, settings()),
+    ("fewer replicas need an option", replicas_are_not_dropped_by_mistake, settings()),
     ("the last node cannot be removed", last_node_stays, settings(1)),
     ("a token serves one disk", token_serves_one_disk, settings()),
     ("only operators change nodes", only_operators_change_nodes, LEVEL_1 | settings(more="clients: {uids: [65531]}\n")),

@@ -156,6 +156,7 @@ def lingering_lock(scratch):
             fcntl.flock(lock, fcntl.LOCK_EX)
             check(local.nodes("state") == ["stopped"], local.nodes("state"))
             local.cluster("down")
+            says(local.cluster("down", "--purge", code=1), "did not start here")  # nobody knows whose lock stays
         says(local.cluster("start", "1"), "node 1 started")
 
 
@@ -268,7 +269,7 @@ def growth(scratch):
         racks = [row["rack"] for row in json.loads(local.leat("node", "ls", "--json"))["nodes"]]
         check(racks == ["mine"] + ["r"] * 4, racks)
 
-        local.leat("log", "move", "default", "--to", "3,4,5")
+        local.leat("log", "move", "default", "--to", "3,4,5", "--fewer-replicas")
         wait_for(lambda: local.nodes("role")[:2] == [None, None], "nodes 1 and 2 to drop their copies", every=0.05)
         check(json.loads(local.cluster("status", "--json"))["leader"] in (3, 4, 5), "the leader")
         local.cluster("stop", "4")
@@ -278,8 +279,10 @@ def growth(scratch):
         local.leat("node", "remove", "1")
         check(local.leat("tail") == "one\n", "leat chose the removed node")
         wait_for(lambda: local.nodes("membership") == ["removed"] + ["active"] * 4, "the removal", every=0.05)
-        for node in "5", "1", "3":
+        for node in "5", "1":
             says(local.cluster("remove", node), f"node {node} removed")
+        says(local.cluster("remove", "3", code=1), "2 of its 3 replicas")
+        says(local.cluster("remove", "3", "--fewer-replicas"), "node 3 removed")
         check(local.nodes("node") == replicas(local) == [2, 4] and local.leat("tail") == "one\n", replicas(local))
 
 
@@ -413,7 +416,7 @@ def library_lookup(scratch):
 
         local.run("mkdir", "/run/leat")  # a system node is restarting
         says(found(), system)
-        local.leat("status")
+        says(local.leat("append", text="lost\n", code=3), system)
         says(local.cluster("up"), "export LEAT_SOCKET=")
         check("export" not in local.cluster("up", "--json"), "JSON has no advice")
 

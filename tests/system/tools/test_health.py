@@ -133,7 +133,7 @@ def certificates_keep_the_quorum(cluster):
     run(one, "cert", "revoke", files[3])
     for node in (one, two):  # at once: node 3 was heard a moment ago
         refused(one, "cert", "revoke", files[node.id], saying=[f"node {node.id} uses certificate", "lose its quorum"])
-    refused(one, "node", "remove", 2, saying=["lose its quorum"])
+    refused(one, "node", "remove", 2, "--fewer-replicas", saying=["lose its quorum"])
     run(one, "append", data=b"one\n")
 
     until(lambda: serials(one)[3] == 0, "node 3 to be locked out")

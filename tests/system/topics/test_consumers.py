@@ -155,7 +155,7 @@ def opened_without_a_leader(cluster):
     run(one, "restore", dest)
     expect(one, "events", [], "--count", 0)
     check(run(one, "tail", "events.lc.c", "-n", 1).stdout == b"5\n", "the offset goes back to the end")
-    run(one, "log", "move", "events", "--to", "1,2")
+    run(one, "log", "move", "events", "--to", "1,2", "--fewer-replicas")
     stamps = run(one, "tail", "events.lc.c", "--from", -2, "--count", 1).stdout
     run(one, "append", "--log", "events.lc.c", "--raw", data=stamps)
     append(one, "events.lc.c", [20])

@@ -273,7 +273,7 @@ static int up_open(struct cluster_request *request, const struct wish *wish)
     if (cluster->complete)
         return wish_compare(cluster, wish);
     exit_code =
-        cluster_refuse_unmanaged(cluster, cluster_all(cluster)); /* an earlier up or purge died */
+        cluster_guard_deletion(cluster, cluster_all(cluster)); /* an earlier up or purge died */
     if (exit_code == CLI_OK)
         exit_code = sites_remove(cluster);
     return exit_code == CLI_OK ? up_create(cluster, wish) : exit_code;
@@ -334,7 +334,7 @@ static void put_command(const char *command, const char *option, const char *val
 static void up_put_next(const struct cluster *cluster, bool started)
 {
     char path[CLUSTER_PATH_BYTES];
-    bool found = cluster->is_default && !cluster_default_is_hidden();
+    bool found = cluster->is_default && client_local_is_sought();
     const char *socket = found ? NULL : cluster_socket(cluster, 0, path);
     const char *dir = cluster->is_default ? NULL : cluster->dir;
     if (cluster->small_arenas)
@@ -342,7 +342,7 @@ static void up_put_next(const struct cluster *cluster, bool started)
             "\nThis cluster uses small arenas, because /dev/shm had less than %u MiB free for each "
             "node.\n",
             USUAL_ARENAS_MIB);
-    if (started && !(cluster->is_default && client_local_is_sought())) {
+    if (started && !found) {
         printf("\nFor your programs:\n  export LEAT_SOCKET=");
         put_word(cluster_socket(cluster, 0, path));
         putchar('\n');
@@ -521,7 +521,8 @@ int cli_cluster_down(int count, char **arguments)
         return exit_code;
     exit_code = cluster_request_open(&request);
     if (exit_code == CLI_OK)
-        exit_code = cluster_refuse_unmanaged(cluster, cluster_all(cluster));
+        exit_code = (purge ? cluster_guard_deletion
+                           : cluster_refuse_unmanaged)(cluster, cluster_all(cluster));
     if (exit_code == CLI_OK)
         exit_code = cluster_standby_stop(cluster, purge);
     if (exit_code == CLI_OK)

@@ -173,9 +173,6 @@ const char *cluster_socket(const struct cluster *cluster, unsigned index,
                            char path[CLUSTER_PATH_BYTES]);
 /* Records a socket other than DIR/nodeN.sock for libleat, which reads no configuration. */
 int cluster_note_socket(const struct cluster *cluster, unsigned index, bool is_starting);
-/* True if $LEAT_SOCKET or a node at the default socket takes precedence over the default cluster.
- */
-bool cluster_default_is_hidden(void);
 
 /* ---- cluster_files.c ---- */
 
@@ -205,7 +202,7 @@ struct cluster_process {
     bool is_keeper; /* no other process inherits the object store's credentials */
 };
 
-/* 0 if it does not run, or -1 if it runs in another PID namespace. */
+/* 0 if it does not run, or -1 if it runs in another PID namespace, or may run. */
 pid_t cluster_process_pid(const struct cluster_process *process);
 /* `remedy` says what to do if the program cannot be run. */
 int cluster_process_spawn(const struct cluster *cluster, const struct cluster_process *process,
@@ -216,11 +213,13 @@ int cluster_process_fail_start(const struct cluster *cluster,
 /* Sends SIGTERM if it runs, and waits until it has ended. */
 int cluster_process_stop(const struct cluster *cluster, const struct cluster_process *process);
 
-/* The node's process, 0 if it has none, or -1 if that runs in another PID namespace. */
+/* The same for a node's process. */
 pid_t cluster_pid(const struct cluster *cluster, unsigned index);
 /* True if a process that `leat cluster` did not start uses the node's data directory. */
 bool cluster_is_unmanaged(const struct cluster *cluster, unsigned index);
 int cluster_refuse_unmanaged(const struct cluster *cluster, uint64_t nodes);
+/* The same before their files are deleted. It also fails if an unknown process holds a lock. */
+int cluster_guard_deletion(const struct cluster *cluster, uint64_t nodes);
 /* The set of nodes that run, whoever started them. */
 uint64_t cluster_running(const struct cluster *cluster);
 int cluster_spawn(const struct cluster *cluster, unsigned index);

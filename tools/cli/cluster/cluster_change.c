@@ -43,11 +43,11 @@ static const char replace_help[] =
     "  leat cluster kill 3 && leat cluster replace 3\n";
 
 static const char remove_help[] =
-    "usage: leat cluster remove NODE [--dir DIR] [--timeout TIME] [--json]\n"
+    "usage: leat cluster remove NODE [--fewer-replicas] [--dir DIR] [--timeout TIME] [--json]\n"
     "\n"
     "Moves the replicas of NODE to the other nodes. Then stops NODE and deletes its files. Also\n"
     "cancels an unfinished leat cluster add or replace, if NODE is its new node.\n" RESUME_HELP
-    "\n" CLUSTER_DIR_HELP TIMEOUT_HELP "\n"
+    "\n" CLI_FEWER_HELP CLUSTER_DIR_HELP TIMEOUT_HELP "\n"
     "example:\n"
     "  leat cluster remove 4\n";
 
@@ -116,7 +116,7 @@ static int node_forget(struct cluster *cluster, uint32_t id)
     int index = cluster_node_index(cluster, id);
     if (index < 0)
         return cluster_save(cluster);
-    int exit_code = cluster_refuse_unmanaged(cluster, cluster_node_set(cluster, id));
+    int exit_code = cluster_guard_deletion(cluster, cluster_node_set(cluster, id));
     if (exit_code == CLI_OK)
         exit_code = cluster_stop(cluster, cluster_node_set(cluster, id), SIGKILL);
     if (exit_code == CLI_OK)
@@ -341,7 +341,7 @@ static int join_command(struct cluster_request *request, bool replaces, int coun
         return exit_code;
     uint32_t old_id = replaces ? request->cluster.node_ids[index] : 0;
     exit_code =
-        cluster_refuse_unmanaged(&request->cluster, cluster_node_set(&request->cluster, old_id));
+        cluster_guard_deletion(&request->cluster, cluster_node_set(&request->cluster, old_id));
     if (exit_code == CLI_OK)
         exit_code = cluster_join(request, old_id, is_client, rack, &id);
     if (exit_code == CLI_OK)
@@ -371,14 +371,18 @@ int cli_cluster_replace(int count, char **arguments)
 }
 
 /* Cancelling a join also lets the node stay that it was to replace. */
-static int remove_request(struct cluster_request *request, uint32_t id)
+static int remove_request(struct cluster_request *request, uint32_t id, bool allows_fewer)
 {
     const struct cluster_change *change = &request->cluster.change;
     char explanation[512] = "";
     cJSON *view = NULL;
     int exit_code = view_open(request, id, &view);
-    if (exit_code != CLI_OK)
+    if (exit_code == CLI_OK && !allows_fewer && id != change->joining)
+        exit_code = cli_guard_removal(&request->common, view, id);
+    if (exit_code != CLI_OK) {
+        cJSON_Delete(view);
         return exit_code;
+    }
     const char *socket = request->common.socket;
     const cJSON *node = cli_view_node(view, id);
     int rc = LEAT_OK;
@@ -399,18 +403,20 @@ int cli_cluster_remove(int count, char **arguments)
     struct cluster *cluster = &request.cluster;
     char text[48];
     unsigned index = 0;
+    bool allows_fewer = false;
     const struct cli_option options[] = {{"dir", CLI_TEXT, &request.dir, NULL},
+                                         {"fewer-replicas", CLI_FLAG, &allows_fewer, NULL},
                                          {"timeout", CLI_SECONDS, &request.data_timeout_ns, NULL}};
-    int exit_code = cluster_request_read(&request, options, 2, 1, count, arguments);
+    int exit_code = cluster_request_read(&request, options, 3, 1, count, arguments);
     if (request.common.done)
         return exit_code;
     exit_code = cluster_request_open_node(&request, &index);
     if (exit_code != CLI_OK)
         return exit_code;
     uint32_t id = cluster->node_ids[index];
-    exit_code = cluster_refuse_unmanaged(cluster, cluster_node_set(cluster, id));
+    exit_code = cluster_guard_deletion(cluster, cluster_node_set(cluster, id));
     if (exit_code == CLI_OK)
-        exit_code = remove_request(&request, id);
+        exit_code = remove_request(&request, id, allows_fewer);
     if (exit_code == CLI_OK)
         exit_code = goal_await(&request, CLI_GOAL_REMOVED, id, id);
     if (exit_code != CLI_OK)

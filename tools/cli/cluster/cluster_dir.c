@@ -292,12 +292,6 @@ int cluster_save(const struct cluster *cluster)
 
 /* ---- the default cluster, for other commands ---- */
 
-bool cluster_default_is_hidden(void)
-{
-    const char *variable = getenv("LEAT_SOCKET");
-    return (variable && variable[0]) || access(LEAT_DEFAULT_SOCKET, F_OK) == 0 || errno == EACCES;
-}
-
 int cluster_note_socket(const struct cluster *cluster, unsigned index, bool is_starting)
 {
     char note[CLUSTER_PATH_BYTES], socket[CLUSTER_PATH_BYTES], usual[CLUSTER_PATH_BYTES];
@@ -320,5 +314,5 @@ int cluster_note_socket(const struct cluster *cluster, unsigned index, bool is_s
 bool cli_cluster_socket(char path[256])
 {
     char dir[PATH_MAX];
-    return !cluster_default_is_hidden() && dir_default(dir) && client_local_socket(dir, path);
+    return client_local_is_sought() && dir_default(dir) && client_local_socket(dir, path);
 }

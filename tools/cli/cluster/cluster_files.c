@@ -62,7 +62,7 @@ static bool runtime_is_private(const char *path)
 }
 
 /* A copy of DIR names the same runtime directory, and two clusters must not share arenas. The link
- * "owner" names the DIR that uses it. Returns true if that is another DIR that still exists. */
+ * "owner" names the DIR that uses it. Returns true if that is another DIR that may still exist. */
 static bool runtime_has_other_owner(const struct cluster *cluster, char owner[CLUSTER_DIR_BYTES])
 {
     char runtime[CLUSTER_RUNTIME_BYTES], path[CLUSTER_PATH_BYTES];
@@ -73,8 +73,10 @@ static bool runtime_has_other_owner(const struct cluster *cluster, char owner[CL
         return false;
     owner[length] = 0;
     snprintf(path, sizeof(path), "%s/cluster.json", owner);
-    return access(path, F_OK) == 0 && stat(owner, &other) == 0 && stat(cluster->dir, &own) == 0 &&
-           (own.st_dev != other.st_dev || own.st_ino != other.st_ino);
+    if (access(path, F_OK) != 0)
+        return errno != ENOENT && errno != ENOTDIR;
+    return stat(owner, &other) != 0 || stat(cluster->dir, &own) != 0 ||
+           own.st_dev != other.st_dev || own.st_ino != other.st_ino;
 }
 
 int cluster_prepare_runtime(const struct cluster *cluster)

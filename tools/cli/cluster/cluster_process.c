@@ -21,6 +21,8 @@
 #include "storage/storage.h"
 
 #define STOP_WAIT_MS 30000
+#define LOCK_WAIT_MS 5000u
+#define LOCK_LOOK_MS 10u
 
 /* ---- finding ---- */
 
@@ -37,11 +39,11 @@ pid_t cluster_process_pid(const struct cluster_process *process)
 {
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     int fd = open(process->pid_path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0)
-        return 0;
-    bool held = fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+    if (fd < 0) /* leat cluster makes no link there */
+        return errno == ENOENT || errno == ELOOP ? 0 : -1;
+    bool is_free = fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type == F_UNLCK;
     close(fd);
-    if (!held)
+    if (is_free)
         return 0;
     return lock.l_pid > 0 ? lock.l_pid : -1;
 }
@@ -59,17 +61,46 @@ bool cluster_is_unmanaged(const struct cluster *cluster, unsigned index)
     return pid < 0 || (pid == 0 && leat_storage_is_in_use(cluster_data_path(cluster, index, path)));
 }
 
-int cluster_refuse_unmanaged(const struct cluster *cluster, uint64_t nodes)
+static int fail_unmanaged(const struct cluster *cluster, unsigned index)
 {
     char path[CLUSTER_PATH_BYTES];
+    return cli_fail(CLI_FAILED, LEAT_EINUSE,
+                    "%s: %s is used by a process that leat cluster did not start here: "
+                    "stop that process yourself",
+                    cluster->command, cluster_data_path(cluster, index, path));
+}
+
+int cluster_refuse_unmanaged(const struct cluster *cluster, uint64_t nodes)
+{
     for (unsigned i = 0; i < cluster->node_count; i++) {
         if ((nodes >> i & 1) && cluster_is_unmanaged(cluster, i))
-            return cli_fail(CLI_FAILED, LEAT_EINUSE,
-                            "%s: %s is used by a process that leat cluster did not start here: "
-                            "stop that process yourself",
-                            cluster->command, cluster_data_path(cluster, i, path));
+            return fail_unmanaged(cluster, i);
     }
     return CLI_OK;
+}
+
+/* A killed node keeps its lock until its last writes have ended. A lock that stays belongs to a
+ * process that this one cannot see, as in another container. */
+static bool stays_locked(const char *data_path)
+{
+    for (unsigned ms = 0; leat_storage_is_locked(data_path); ms += LOCK_LOOK_MS) {
+        if (ms >= LOCK_WAIT_MS || cli_interrupted)
+            return true;
+        usleep(LOCK_LOOK_MS * 1000);
+    }
+    return false;
+}
+
+int cluster_guard_deletion(const struct cluster *cluster, uint64_t nodes)
+{
+    char path[CLUSTER_PATH_BYTES];
+    int exit_code = cluster_refuse_unmanaged(cluster, nodes);
+    for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++) {
+        if ((nodes >> i & 1) && cluster_pid(cluster, i) == 0 &&
+            stays_locked(cluster_data_path(cluster, i, path)))
+            exit_code = fail_unmanaged(cluster, i);
+    }
+    return exit_code;
 }
 
 uint64_t cluster_running(const struct cluster *cluster)
@@ -149,7 +180,7 @@ static void process_signal(int pidfd, int signal_number)
 static int process_open(const struct cluster_process *process)
 {
     pid_t pid = cluster_process_pid(process);
-    errno = ESRCH;
+    errno = pid < 0 ? EPERM : ESRCH;
     int pidfd = pid > 0 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
     if (pidfd < 0 || cluster_process_pid(process) == pid)
         return pidfd;

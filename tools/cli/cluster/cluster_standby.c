@@ -217,7 +217,7 @@ int cluster_standby_stop(const struct cluster *cluster, bool purges)
     const struct cluster_process follower = follower_of(cluster);
     int exit_code = cluster->has_standby ? cluster_process_stop(cluster, &follower) : CLI_OK;
     return exit_code == CLI_OK && cluster->has_standby && purges
-               ? cluster_refuse_unmanaged(&site, cluster_all(&site))
+               ? cluster_guard_deletion(&site, cluster_all(&site))
                : exit_code;
 }
 

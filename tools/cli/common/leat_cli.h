@@ -352,7 +352,7 @@ int cli_cluster_remove(int count, char **arguments);
 int cli_cluster_replace(int count, char **arguments);
 
 /* The socket of a running node of the default local cluster. False: there is none, or $LEAT_SOCKET
- * or the default socket takes precedence. */
+ * or /run/leat takes precedence, as in the library. */
 bool cli_cluster_socket(char path[256]);
 
 /* ---- leat_allow.c ---- */

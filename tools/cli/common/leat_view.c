@@ -237,3 +237,27 @@ int cli_fail_if_elsewhere(const struct cli_common *common, uint32_t log)
                     ": run this on a node with a replica (%s)",
                     common->name, self, log, cli_ids_text(&replicas, text));
 }
+
+int cli_guard_removal(const struct cli_common *common, const cJSON *view, uint32_t id)
+{
+    const cJSON *node = cli_view_node(view, id), *log, *worst = NULL;
+    if (!cli_node_is(node, "active") || cli_json_number(node, "client"))
+        return CLI_OK;
+    const unsigned staying = cli_view_holder_count(view) - 1;
+    cJSON_ArrayForEach(log, cli_view_logs(view))
+    {
+        const struct cli_ids target = cli_ids_of(log, "target");
+        const bool is_on_all = cli_json_number(log, "id") == 0 ||
+                               cli_json_number(log, "replication_factor") == LEAT_REPLICAS_MAX;
+        if (cli_ids_has(&target, id) && staying < target.count && (!is_on_all || staying < 3))
+            worst = log; /* the last, which is a user's log if any is */
+    }
+    if (!worst || staying == 0) /* the cluster never lets its last node go */
+        return CLI_OK;
+    return cli_fail(CLI_FAILED, LEAT_EINVAL,
+                    "%s: without node %" PRIu32
+                    ", log %s would have %u of its %u replicas: replace the node, add another one "
+                    "first, or add --fewer-replicas",
+                    common->name, id, cli_json_string(worst, "name"), staying,
+                    cli_ids_of(worst, "target").count);
+}

@@ -72,6 +72,9 @@ int cli_node_id(const struct cli_common *common, const char *what, const char *t
                 uint32_t *ret_id);
 /* Reports an id that the view does not have, and lists those that it has. */
 int cli_fail_no_node(const struct cli_common *common, const cJSON *view, uint32_t id);
+/* Fails if the nodes that stay are too few for a log of node `id`. A log that is on every node
+ * needs three, so that it survives the loss of one. */
+int cli_guard_removal(const struct cli_common *common, const cJSON *view, uint32_t id);
 /* If the log exists without a copy on this node, reports where its replicas are and returns the
  * exit code. Otherwise prints nothing and returns CLI_OK. */
 int cli_fail_if_elsewhere(const struct cli_common *common, uint32_t log);
@@ -113,6 +116,8 @@ struct cli_goal {
     uint64_t timeout_ns; /* 0: no limit */
     bool no_wait;
 };
+
+#define CLI_FEWER_HELP "  --fewer-replicas  also if too few nodes stay for a log's replicas\n"
 
 #define CLI_WAIT_HELP                                                                              \
     "  --no-wait       return as soon as the cluster has accepted the change\n"                    \

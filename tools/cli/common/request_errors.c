@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/un.h>
 
+#include "client/local.h"
 #include "common/leat_cli.h"
 
 #define SOCKET_PATH_MAX (sizeof(((struct sockaddr_un *)NULL)->sun_path) - 1)
@@ -24,6 +25,7 @@ char cli_attach_refusal[128];
 static int fail_with(const struct cli_common *common, int error, int exit_code)
 {
     const char *path = cli_socket_path(common);
+    const bool is_system_node = strcmp(path, LEAT_DEFAULT_SOCKET) == 0 && !client_local_is_sought();
     if (error == LEAT_EINVAL && strlen(path) > SOCKET_PATH_MAX)
         return cli_fail(CLI_USAGE, error,
                         "%s: the socket's path has %zu bytes, expected at most %zu: %s",
@@ -31,8 +33,8 @@ static int fail_with(const struct cli_common *common, int error, int exit_code)
     if (error == LEAT_ENONODE)
         return cli_fail(CLI_UNREACHABLE, error,
                         "%s: no node answers at %s: start leatd, or name the socket of one that "
-                        "runs (--socket, --config, $LEAT_SOCKET), or run leat cluster up",
-                        common->name, path);
+                        "runs (--socket, --config, $LEAT_SOCKET)%s",
+                        common->name, path, is_system_node ? "" : ", or run leat cluster up");
     if (error == LEAT_EQUOTA && cli_attach_refusal[0] != 0)
         return cli_fail(exit_code, error, "%s: %s (%s)", common->name, leat_error_text(error),
                         cli_attach_refusal);

@@ -11,7 +11,8 @@
 
 static const char help[] =
     "usage: leat log move LOG (--to NODE,... | --from NODE --to NODE | --cancel | --unpin)\n"
-    "                     [--no-wait] [--timeout TIME] [--json] [--socket PATH | --config FILE]\n"
+    "                     [--fewer-replicas] [--no-wait] [--timeout TIME] [--json]\n"
+    "                     [--socket PATH | --config FILE]\n"
     "\n"
     "Moves the replicas of LOG while it is in use. New replicas are copied first, at\n"
     "placement.rebuild_rate, and old ones are dropped last. After an interruption, the same\n"
@@ -20,6 +21,7 @@ static const char help[] =
     "\n"
     "  --to NODE,...   all nodes that shall hold a replica; their number is the new replica count\n"
     "  --from NODE     move only this node's replica, to the node that --to names\n"
+    "  --fewer-replicas  let --to name fewer nodes than the log has replicas\n"
     "  --cancel        return to the replicas that the log had before its move\n"
     "  --unpin         let the cluster move the log again to even out racks, disks and "
     "load\n" CLI_WAIT_HELP "\n"
@@ -34,6 +36,7 @@ struct move {
     uint32_t from; /* 0: not given */
     bool cancel;
     bool unpin;
+    bool allows_fewer;
 };
 
 static int to_read(struct move *move, const char *text)
@@ -116,6 +119,15 @@ static int move_ask(const struct move *move)
     return cli_changed(&move->common, rc, explanation);
 }
 
+static int fail_fewer(const struct move *move, const struct cli_ids *target)
+{
+    char text[CLI_IDS_TEXT_BYTES];
+    return cli_fail(CLI_FAILED, LEAT_EINVAL,
+                    "log move: the log is on nodes %s, and --to would leave it %u of its %u "
+                    "replicas: move one with --from NODE --to NODE, or add --fewer-replicas",
+                    cli_ids_text(target, text), move->to.count, target->count);
+}
+
 /* Sets the goal's target, and asks for it unless the log is pinned there already. */
 static int move_request(struct move *move, const cJSON *view)
 {
@@ -131,6 +143,9 @@ static int move_request(struct move *move, const cJSON *view)
     }
     goal->target = move->cancel ? cli_ids_of(log, "replicas") : move->to;
     int exit_code = move->from != 0 ? target_exchange(move, &target) : CLI_OK;
+    if (exit_code == CLI_OK && !move->cancel && !move->allows_fewer &&
+        goal->target.count < target.count)
+        return fail_fewer(move, &target);
     bool may_pin = !move->cancel && cli_json_number(view, "feature_level") > 1 &&
                    cJSON_IsFalse(cJSON_GetObjectItemCaseSensitive(log, "pinned"));
     if (exit_code != CLI_OK || (cli_ids_equal(&target, &goal->target) && !may_pin))
@@ -191,10 +206,11 @@ int cli_log_move(int count, char **arguments)
         {"to", CLI_TEXT, &to, NULL},
         {"cancel", CLI_FLAG, &move.cancel, NULL},
         {"unpin", CLI_FLAG, &move.unpin, NULL},
+        {"fewer-replicas", CLI_FLAG, &move.allows_fewer, NULL},
         {"no-wait", CLI_FLAG, &move.goal.no_wait, NULL},
         {"timeout", CLI_SECONDS, &move.goal.timeout_ns, NULL},
     };
-    int exit_code = cli_read(&move.common, options, 7, count, arguments);
+    int exit_code = cli_read(&move.common, options, 8, count, arguments);
     if (move.common.done)
         return exit_code;
     exit_code = move_check(&move, from, to);

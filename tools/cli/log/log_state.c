@@ -7,27 +7,24 @@
 #include <string.h>
 
 #include "backup/backup.h"
+#include "base/compare.h"
+#include "base/system/now.h"
 #include "client/catalogue.h"
+#include "client/deadline.h"
+#include "common/leat_view.h"
 #include "topic/leat_topic.h"
 
 #define LOOKED_RECORDS 64u
+#define LOOK_NS        (10 * CLI_SECOND_NS)
 
-enum content { CONTENT_UNKNOWN, CONTENT_PLAIN, CONTENT_SERVICE };
+enum content { CONTENT_UNKNOWN, CONTENT_EMPTY, CONTENT_PLAIN, CONTENT_SERVICE };
 
-/* Reads only a local copy, because a mirror needs the disk space that a trim is to free. */
-static enum content content_of(const struct cli_common *common, uint32_t log)
+/* Waits for nothing. */
+static enum content content_at_start(struct leat_client *client, uint32_t log)
 {
-    const struct leat_options options = {
-        .socket = common->socket, .ring_bytes = 64u << 10, .in_flight_max = 64};
-    struct leat_client *client;
     struct leat_reader *reader = NULL;
     struct leat_record record;
     enum content content = CONTENT_UNKNOWN;
-    cJSON *copy = NULL;
-    bool has_copy = cli_copy_state(common, log, &copy) == CLI_OK && copy;
-    cJSON_Delete(copy);
-    if (!has_copy || leat_attach(&options, &client) != LEAT_OK)
-        return content;
     int rc = leat_reader_open(client, log, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader);
     for (unsigned i = 0; rc == LEAT_OK && i < LOOKED_RECORDS && content != CONTENT_SERVICE; i++) {
         rc = leat_reader_next(reader, &record);
@@ -35,15 +32,56 @@ static enum content content_of(const struct cli_common *common, uint32_t log)
             content = backup_is_service_record(&record) ? CONTENT_SERVICE : CONTENT_PLAIN;
     }
     leat_reader_close(reader);
+    return content;
+}
+
+static enum content content_at_end(struct leat_client *client, uint32_t log)
+{
+    struct leat_reader *reader = NULL;
+    struct leat_record record;
+    enum content content = CONTENT_EMPTY;
+    uint64_t end = 0;
+    if (cli_ask_end(client, log, LEAT_ACK_DURABLE, NULL, &end) != LEAT_OK ||
+        leat_reader_open(client, log, LEAT_FROM_OFFSET, end - least(end, LOOKED_RECORDS),
+                         LEAT_ACK_DURABLE, &reader) != LEAT_OK)
+        return CONTENT_UNKNOWN;
+    const uint64_t until_ns = leat_now_ns(CLOCK_MONOTONIC) + LOOK_NS;
+    while (leat_reader_offset(reader) < end && content != CONTENT_SERVICE) {
+        int rc = leat_reader_wait(reader, CLI_SECOND_NS, &record);
+        bool may_pass = rc == LEAT_ETRIMMED || rc == LEAT_EVERIFYING || rc == LEAT_EDEADLINE;
+        if (rc == LEAT_OK) {
+            content = backup_is_service_record(&record) ? CONTENT_SERVICE : CONTENT_PLAIN;
+        } else if (!may_pass || cli_interrupted || leat_now_ns(CLOCK_MONOTONIC) > until_ns) {
+            content = content == CONTENT_EMPTY ? CONTENT_UNKNOWN : content;
+            break;
+        }
+    }
+    leat_reader_close(reader);
+    return content;
+}
+
+/* A mirror reads only the end, because it needs the disk space that a trim is to free. */
+static enum content content_of(const struct cli_common *common, uint32_t log)
+{
+    const struct leat_options options = {
+        .socket = common->socket, .ring_bytes = 64u << 10, .in_flight_max = 64};
+    struct leat_client *client;
+    cJSON *copy = NULL;
+    bool has_replica =
+        cli_copy_state(common, log, &copy) == CLI_OK && copy && !cli_json_number(copy, "mirror");
+    cJSON_Delete(copy);
+    if (leat_attach(&options, &client) != LEAT_OK)
+        return CONTENT_UNKNOWN;
+    CLIENT_KEEP_DEADLINE(cli_deadline_ns(common));
+    enum content content = has_replica ? content_at_start(client, log) : CONTENT_UNKNOWN;
+    if (content == CONTENT_UNKNOWN)
+        content = content_at_end(client, log);
     leat_detach(client);
     return content;
 }
 
-static bool is_service(const struct cli_common *common, const struct leat_log_entry *entry)
+static bool has_name_of_service(const struct leat_log_entry *entry)
 {
-    enum content content = content_of(common, entry->log);
-    if (content != CONTENT_UNKNOWN)
-        return content == CONTENT_SERVICE;
     return strcmp(entry->name, "kv") == 0 || strcmp(entry->name, "gateway-users") == 0 ||
            strcmp(entry->name, LEAT_DECISIONS_LOG) == 0 ||
            strstr(entry->name, BACKUP_DATABASE_PREFIX) == entry->name;
@@ -64,10 +102,16 @@ static const char *harm_of(const struct cli_common *common, const struct leat_lo
     if (label->role == LEAT_LABEL_GROUP || label->role == LEAT_LABEL_CONSUMER)
         return "holds the offsets of a group or a consumer, and a trim can lose them: the log "
                "limits its own size";
-    if (label->role == LEAT_LABEL_SERVICE ||
-        (label->role == LEAT_LABEL_PLAIN && entry->log != 0 && is_service(common, entry)))
+    enum content content = label->role == LEAT_LABEL_SERVICE ? CONTENT_SERVICE
+                           : label->role == LEAT_LABEL_PLAIN && entry->log != 0
+                               ? content_of(common, entry->log)
+                               : CONTENT_PLAIN;
+    if (content == CONTENT_SERVICE || (content != CONTENT_PLAIN && has_name_of_service(entry)))
         return "holds the state of a service, and a trim can make all of it unreadable: the "
                "service trims the log after each snapshot";
+    if (content == CONTENT_UNKNOWN)
+        return "may hold the state of a service, and this node cannot read it to find out: see "
+               "leat health, or use a node that has a replica";
     return NULL;
 }
 

@@ -24,12 +24,12 @@ static const char ls_help[] =
     "  leat node ls\n";
 
 static const char remove_help[] =
-    "usage: leat node remove NODE [--no-wait] [--timeout TIME]\n"
+    "usage: leat node remove NODE [--fewer-replicas] [--no-wait] [--timeout TIME]\n"
     "                        " COMMON_USAGE "\n"
     "Moves the replicas of NODE to other nodes, and then removes it from the cluster. NODE may be\n"
     "down. Afterwards stop it and delete its data directory: its id is never used again. After an\n"
     "interruption, the same command resumes the wait. leat node cancel keeps the node.\n"
-    "\n" CLI_WAIT_HELP "\n"
+    "\n" CLI_FEWER_HELP CLI_WAIT_HELP "\n"
     "example:\n"
     "  leat node remove 5\n";
 
@@ -207,6 +207,16 @@ static const char *about_node(uint32_t id, const char *fact, char text[128])
     return text;
 }
 
+static int remove_guard(const struct cli_common *common, uint32_t id)
+{
+    cJSON *view = NULL;
+    int exit_code = cli_view(common, &view);
+    if (exit_code == CLI_OK)
+        exit_code = cli_guard_removal(common, view, id);
+    cJSON_Delete(view);
+    return exit_code;
+}
+
 int cli_node_remove(int count, char **arguments)
 {
     struct cli_common common = {
@@ -216,12 +226,16 @@ int cli_node_remove(int count, char **arguments)
     char explanation[512] = "";
     char done[128];
     char started[128];
-    const struct cli_option options[] = {{"no-wait", CLI_FLAG, &goal.no_wait, NULL},
+    bool allows_fewer = false;
+    const struct cli_option options[] = {{"fewer-replicas", CLI_FLAG, &allows_fewer, NULL},
+                                         {"no-wait", CLI_FLAG, &goal.no_wait, NULL},
                                          {"timeout", CLI_SECONDS, &goal.timeout_ns, NULL}};
-    int exit_code = cli_read(&common, options, 2, count, arguments);
+    int exit_code = cli_read(&common, options, 3, count, arguments);
     if (common.done)
         return exit_code;
     exit_code = subject_read(&common, true, &node);
+    if (exit_code == CLI_OK && !allows_fewer)
+        exit_code = remove_guard(&common, node.id);
     if (exit_code != CLI_OK)
         return exit_code;
     if (node.has_left)

@@ -14,8 +14,11 @@ bool cli_service_trim(const struct cli_common *common, uint32_t log, uint64_t po
     const struct leat_options options = {.socket = common->socket, .ring_bytes = 1u << 20};
     struct listed_service *services;
     size_t count, at = 0;
-    if (survey_list(common->socket, &services, &count) != LEAT_OK)
-        return false;
+    int listed = survey_list(common->socket, &services, &count);
+    if (listed != LEAT_OK) { /* a plain trim would not keep a service's commands */
+        *ret_exit_code = cli_fail_look(common, listed);
+        return true;
+    }
     while (at < count && (log == 0 || services[at].logs[STORE_IN].log != log))
         at++;
     if (at < count) {

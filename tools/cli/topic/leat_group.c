@@ -286,7 +286,7 @@ int cli_group_reset(int count, char **arguments)
     return exit_code;
 }
 
-/* A group whose state cannot be read has no member that works. */
+/* A group without its topic has no member that works. */
 static int require_no_members(const struct cli_common *common)
 {
     static struct sight sight;
@@ -295,6 +295,11 @@ static int require_no_members(const struct cli_common *common)
     if (exit_code != CLI_OK)
         return exit_code;
     group_look(client, &groups[0], NULL, &sight);
+    if (sight.member_count < 0 && groups[0].topic[0])
+        exit_code = cli_fail(CLI_FAILED, sight.member_count,
+                             "%s: cannot tell whether group '%s' has members (%s): see leat "
+                             "health, or add --force",
+                             common->name, groups[0].name, leat_error_text(sight.member_count));
     for (int i = 0; i < sight.member_count && exit_code == CLI_OK; i++) {
         if (is_live(&sight.members[i]))
             exit_code = fail_busy(common, "; or add --force");

@@ -10,10 +10,10 @@
     - name: Check the cluster
       ansible.builtin.import_tasks: before_stop.yml
 
-# The node still runs, so it can hand over a log's only replica.
+# The node still runs, so it can hand over a log's only replica. Its host returns with a new node.
 - name: Remove the node from the cluster
   ansible.builtin.command:
-    argv: [leat, node, remove, "{{ leat_holds }}", --timeout, "{{ leat_move_timeout }}"]
+    argv: [leat, node, remove, "{{ leat_holds }}", --fewer-replicas, --timeout, "{{ leat_move_timeout }}"]
   delegate_to: >-
     {{ groups.leat | reject('eq', inventory_hostname) | map('extract', hostvars) | selectattr('leat_formatted') |
        map(attribute='inventory_hostname') | first }}
