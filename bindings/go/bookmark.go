@@ -38,7 +38,8 @@ func (s *stream) noBookmark() error {
 // parseBookmark leaves the check of each partition's fields to libleat.
 func (s *stream) parseBookmark(saved string) (bookmark []byte, err error) {
 	bookmark = []byte(saved)
-	if title, digits, _ := strings.Cut(saved, "\n"); strings.TrimSuffix(title, "\r") == "leat bookmarks of "+s.subject() {
+	text := strings.TrimSpace(strings.TrimPrefix(saved, "\ufeff"))
+	if title, digits, _ := strings.Cut(text, "\n"); strings.TrimSpace(title) == "leat bookmarks of "+s.subject() {
 		bookmark, err = hex.DecodeString(strings.Join(strings.Fields(digits), ""))
 	}
 	if err != nil || len(bookmark) == 0 || len(bookmark)%bookmarkBytes != 0 {

@@ -77,7 +77,7 @@ def a_log_is_resumed_at_bookmarks(stage):
     path.write_bytes(middle)
     same(tail(node, "log", "marked", path, "--count", 1), ["v2"], "what leat tail prints behind the binding's bookmark")
     text = path.read_bytes()
-    for saved in text, text.replace(b"\n", b"\r\n"):
+    for saved in text, b"\xef\xbb\xbf" + text.replace(b"\n", b" \r\n") + b"\r\n":
         same(rest(one, "log", "marked", saved), places(0, 3, 6), "the records behind the file of leat tail")
     for wrong in (b"", middle[:-1], middle * 2, b"x" * 48, text[:-3], text[:-2], text[:-3] + b"\xff\xfe\n",
                   text.replace(b"marked", b"others"), text.split(b"\n")[0]):

@@ -23,8 +23,8 @@ def refusal(subject: str) -> Error:
 def parse(saved: Bytes, subject: str) -> bytes:
     """`subject` is "log NAME" or "topic NAME". libleat checks each partition's fields."""
     data = bytes(saved)
-    title, _, digits = data.partition(b"\n")
-    if title.rstrip(b"\r") == f"leat bookmarks of {subject}".encode():
+    title, _, digits = data.removeprefix(b"\xef\xbb\xbf").lstrip().partition(b"\n")
+    if title.rstrip() == f"leat bookmarks of {subject}".encode():
         try:
             data = bytes.fromhex(digits.decode())
         except ValueError:

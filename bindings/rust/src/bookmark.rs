@@ -17,7 +17,7 @@ pub fn refusal(subject: &str) -> Error {
 
 /// The bytes in a file of `leat tail --bookmark`, if it is that of the subject.
 fn from_file(saved: &[u8], subject: &str) -> Option<Vec<u8>> {
-    let mut lines = std::str::from_utf8(saved).ok()?.lines();
+    let mut lines = std::str::from_utf8(saved).ok()?.trim_start_matches('\u{feff}').trim().lines().map(str::trim);
     lines.next()?.strip_prefix("leat bookmarks of ").filter(|name| *name == subject)?;
     let digits = lines.flat_map(str::chars).map(|digit| digit.to_digit(16)).collect::<Option<Vec<_>>>()?;
     digits.chunks(2).map(|pair| Some((pair[0] << 4 | pair.get(1)?) as u8)).collect()

@@ -164,9 +164,11 @@ inline void check_reply(int error, bool was_sent, Bytes why)
 inline std::string bookmark_bytes(Bytes saved, const std::string &log)
 {
     const Bytes digits = "0123456789abcdef";
-    std::string text(saved), found;
-    text.erase(std::remove(text.begin(), text.end(), '\r'), text.end());
-    const std::string title = "leat bookmarks of log " + log + "\n";
+    std::string text(saved.substr(saved.rfind("\xef\xbb\xbf", 0) == 0 ? 3 : 0)), found;
+    for (const char blank : {'\r', '\t', ' '}) /* an editor may add them anywhere */
+        text.erase(std::remove(text.begin(), text.end(), blank), text.end());
+    text.erase(0, text.find_first_not_of('\n'));
+    const std::string title = "leatbookmarksoflog" + log + "\n";
     if (text.rfind(title, 0) != 0)
         return std::string(saved);
     text.erase(text.find_last_not_of('\n') + 1).erase(0, title.size());

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -19,7 +19,7 @@ final class Bookmarks {
 
     /** The subject is "log NAME" or "topic NAME". libleat checks each partition's fields. */
     static Bookmarks parse(byte[] saved, String subject) {
-        String[] lines = new String(saved, ISO_8859_1).split("\r?\n", 2);
+        String[] lines = new String(saved, UTF_8).replaceFirst("^\\uFEFF?\\s*", "").split("\\s*\n", 2);
         byte[] bytes = saved.clone();
         if (lines[0].equals("leat bookmarks of " + subject)) {
             try {
