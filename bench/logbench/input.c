@@ -40,24 +40,32 @@ static bool read_all(FILE *file, struct input *input, size_t *ret_length)
     return false;
 }
 
-static bool split(struct input *input, size_t length)
+/* Returns 0, or 1 after a line on stderr. */
+static int split(const char *path, struct input *input, size_t length)
 {
     char *end = input->bytes + length;
     size_t count = 1, number = 0;
     for (const char *at = input->bytes; at < end; at++)
         count += *at == '\n';
     input->lines = calloc(count, sizeof(*input->lines));
-    for (char *at = input->bytes, *next; input->lines && at < end; at = next) {
+    if (!input->lines)
+        return cannot_read(path);
+    for (char *at = input->bytes, *next; at < end; at = next) {
         char *newline = memchr(at, '\n', (size_t)(end - at));
         next = newline ? newline + 1 : end;
         size_t text_bytes = (size_t)(next - at);
+        const char *problem = leat_line_problem(at, text_bytes, number == 0, true);
+        if (problem) {
+            (void)fprintf(stderr, "logbench: %s %s\n", path, problem);
+            return 1;
+        }
         char *text = at + (leat_line_text(at, &text_bytes) - at);
         text[text_bytes] = 0;
         number++;
         if (text_bytes > 0)
             input->lines[input->count++] = (struct input_line){text, text_bytes, number};
     }
-    return input->lines != NULL;
+    return 0;
 }
 
 int input_read(const char *path, const char *expected, struct input *input)
@@ -70,14 +78,8 @@ int input_read(const char *path, const char *expected, struct input *input)
     int failed = read_all(file, input, &length) ? 0 : cannot_read(path);
     if (file != stdin)
         (void)fclose(file);
-    if (failed)
+    if (failed || split(path, input, length))
         return 1;
-    if (leat_is_utf16(input->bytes, length)) {
-        (void)fprintf(stderr, "logbench: %s " LEAT_UTF16_ADVICE "\n", path);
-        return 1;
-    }
-    if (!split(input, length))
-        return cannot_read(path);
     if (input->count == 0)
         (void)fprintf(stderr, "logbench: %s is empty, expected %s\n", path, expected);
     return input->count == 0;
@@ -126,6 +128,13 @@ int input_commands(const struct bench_options *options, struct input *input)
     if (input_read(path, "a command on each line", input))
         return 1;
     for (struct input_line *line = input->lines; line < input->lines + input->count; line++) {
+        if (strspn(line->text, " \t") == line->length) {
+            (void)fprintf(stderr,
+                          "logbench: %s:%zu: the line has only blanks: empty it, or give such a "
+                          "command with --hex\n",
+                          path, line->number);
+            return 1;
+        }
         if (options->call.is_hex && !hex_decode(line)) {
             (void)fprintf(stderr, "logbench: %s:%zu: expected pairs of hex digits, like 0a 1f\n",
                           path, line->number);

@@ -26,7 +26,8 @@ These may also come before the command.
 
 *--socket* _PATH_, *--config* _FILE_
 	The node's control socket, or the configuration that names it. Without them *leat* uses
-	*$LEAT_SOCKET*, then /run/leat/leat.sock, then the default cluster of *leat-cluster*(1).
+	*$LEAT_SOCKET*, or else /run/leat/leat.sock. Only a host without /run/leat uses the default cluster of
+	*leat-cluster*(1) instead. The library follows the same rule.
 
 *--json*
 	Prints one JSON object per line. See *OUTPUT*.
@@ -69,7 +70,13 @@ across a restart of the node.
 
 *--lines*, *--length-prefix*, *--raw* [*--size* _SIZE_]
 	A record is a line with its line ending (the default), follows a 4-byte little-endian length, or
-	is a piece of _SIZE_ bytes. The bytes are stored unchanged.
+	is a piece of _SIZE_ bytes. The bytes are stored unchanged. Lines end with LF or CRLF. Input that begins
+	with the byte order mark of UTF-16, or has only CR between its lines, is refused.
+
+*--from-json*
+	Each line is a record as *tail --json* and *replica export --json* print it. It keeps its key, headers,
+	null value and _create_time_ns_, and with *--topic* its _partition_. The log gives it a new offset and
+	time. A line with an unknown member stops the command.
 
 *--topic* _TOPIC_
 	Appends to a topic. A record's key picks its partition. It excludes *--batch*, *--if-offset* and
@@ -78,8 +85,9 @@ across a restart of the node.
 *--key-separator* _SEP_, *--key* _KEY_, *--header* _NAME_=_VALUE_
 	Each record of the input is a key, _SEP_ and a value; or every record gets _KEY_; and every
 	record gets up to eight headers. *\\t* means a tab. A record without _SEP_ stops the command,
-	unless it is a blank line. A byte order mark before a line's key is dropped, and UTF-16 is
-	refused. The value keeps its line ending.
+	unless it is a blank line. So does a line with a CR in it, or with a quoted field that _SEP_ or the
+	line's end would split. Quotes are a part of the key or the value. A byte order mark before a line's key
+	is dropped. The value keeps its line ending.
 
 *--null* _MARK_, *--create-time* _TIME_
 	A value that equals _MARK_ is null, and deletes its key in a compacted topic; and every record
@@ -213,7 +221,8 @@ leader answers within a second, as without a majority, and the copy is not known
 
 *--bookmark* _FILE_
 	Like *--consumer*, but keeps the place in _FILE_ (*leat_bookmark*(3)). *--from* applies only if
-	_FILE_ is missing or empty. If a restore or a forced recovery has undone records that were
+	_FILE_ is missing. An empty one is an error. Blank lines, blanks around a line, CRLF and a byte order
+	mark are ignored. If a restore or a forced recovery has undone records that were
 	printed, *tail* names the offset from which they are void, goes on there, and exits with 1.
 	*--json* then prints an object with _rollback_offset_, and for a topic _partition_.
 	_FILE_ may also hold the bytes of a library's bookmark. *tail* replaces them with its own text
@@ -235,7 +244,11 @@ leader answers within a second, as without a majority, and the copy is not known
 	control characters other than tabs and line ends, for example as \\x1b.
 	*--lines* _N_ also means *-n* _N_, as in *tail*(1). An object has _offset_, _position_,
 	_time_ns_, and _data_ or, if that is not UTF-8, _data_base64_. Records that share a frame have
-	the same _position_, so identify them by _offset_.
+	the same _position_, so identify them by _offset_. Only *--json* keeps every field of a record.
+
+*--values-only*
+	*--length-prefix* is an export, so it stops with exit code 1 at a record that has a key, headers, a
+	null value or a producer's time. This option lets it print just the values.
 
 If the node stops answering, *tail* waits for 10 s and then exits with 3, naming the first missing
 offset. With *-f* it waits indefinitely. If records are trimmed before *tail* reaches them, or
@@ -268,10 +281,11 @@ Any node accepts these commands.
 	of node ids. On a node without a copy, _role_ is *none* and the positions are left out. Aliases:
 	*log show*, *log describe*.
 
-*log move* _LOG_ *--to* _NODE_,...|*--from* _NODE_ *--to* _NODE_|*--cancel*|*--unpin*
+*log move* _LOG_ *--to* _NODE_,...|*--from* _NODE_ *--to* _NODE_|*--cancel*|*--unpin* [*--fewer-replicas*]
 	Moves all replicas or one of them, or returns a moving log to its previous replicas. It is for
 	the node's user and root, and waits as described in the next section. A move pins the log, so
-	that the cluster does not rebalance it. *--unpin* ends that.
+	that the cluster does not rebalance it. *--unpin* ends that. *--to* with fewer nodes than the log has
+	replicas needs *--fewer-replicas*.
 
 *log configure* _LOG_ [*--retention-bytes* _SIZE_] [*--retention-age* _TIME_] [*--local-bytes* _SIZE_] [*--force*]
 	Sets the retention and prints it. 0 removes a limit. What exceeds *--local-bytes* lies only in the
@@ -289,7 +303,7 @@ Any node accepts these commands.
 	*--keep-bytes* counts from the leader's end, also on a node whose copy is behind. *--offset*
 	fails on a node that lacks that record.
 	Without *--force* it refuses the log of a service, a group, a consumer or a compacted topic, which
-	could lose its state. A node without a copy of the log knows only the gateways' default names.
+	could lose its state. It also refuses a log of which it can read no record to find that out.
 	The commands of a replicated service are trimmed at most up to its second-newest intact snapshot.
 
 *log new-history* _LOG_|*--all*
@@ -351,7 +365,7 @@ a topic: run it again.
 	Moves a group's offsets to *start*, *end*, an offset or a time. The group must have no members.
 
 *group rm* _NAME_ [*--topic* _TOPIC_] [*--force*]
-	Deletes a group and its offsets. *--force* does so although it has members.
+	Deletes a group and its offsets. *--force* does so although it has members, or its state cannot be read.
 
 # MANAGING SERVICES
 
@@ -393,7 +407,8 @@ service-operations.md has the procedures.
 	command. It exits with 1 after a rejection, and with 4 if a command may have been applied.
 	*--json* prints offset, and reply or reply_base64.
 
-	A line is sent without its LF or CRLF, and without a byte order mark. UTF-16 gets a warning.
+	A line is sent without its LF or CRLF, and without a byte order mark. UTF-16, and input with
+	only CR between its lines, are refused.
 	A pipe or a file gets each reply's exact bytes. A terminal gets control characters escaped, as in
 	*tail*.
 
@@ -504,8 +519,10 @@ resumes the wait.
 	As *node add*, for a node that takes over the replicas of _NODE_. The address and the rack
 	default to those of _NODE_, which then leaves.
 
-*node remove* _NODE_
+*node remove* _NODE_ [*--fewer-replicas*]
 	Moves the node's replicas away and removes it. Its id is never used again. Alias: *node rm*.
+	It needs *--fewer-replicas* if too few nodes would stay for one of the node's logs. A log that is on
+	every node needs three.
 
 *node cancel* _NODE_
 	Cancels the node's join, replacement or removal.
@@ -692,7 +709,7 @@ resumes the wait.
 	backups in _DEST_, and needs no cluster. It exits with 5 if a check fails, if the backup has never
 	finished, or if the last copy of a checked log failed.
 
-*restore* _DEST_ [_SELECTION_]... [*--run* _N_] [*--until* _TIME_] [*--replicas* _N_] [*--arena* _SIZE_] [*--no-retention*] [*--key-file* _FILE_]
+*restore* _DEST_ [_SELECTION_]... [*--run* _N_] [*--until* _TIME_] [*--replicas* _N_] [*--arena* _SIZE_] [*--no-retention*|*--apply-retention*] [*--key-file* _FILE_]
 	Verifies the backup and restores it into a running cluster, as the node's user or root. A log
 	that exists must be empty or hold a prefix of the backup. If it needs no records, it keeps its
 	retention and grants. Otherwise it must have the backup's owner, and it gets the backup's retention and
@@ -701,8 +718,9 @@ resumes the wait.
 	time. *--run* restores the directory as it was after backup number _N_.
 	*--arena* limits the arenas of new logs, as far as their largest entries allow, and shrinks
 	their segments to fit. In a cluster with small arenas, its default is the default log's arena.
-	*--replicas* overrides the replication factors. *--no-retention* gives the restored logs no
-	retention. The command restores what it can and exits with 5 if the last copy of a wanted log
+	*--replicas* overrides the replication factors. The restore is refused if a log's retention would
+	delete restored records at once. *--no-retention* gives the restored logs no retention, and
+	*--apply-retention* lets it delete them. The command restores what it can and exits with 5 if the last copy of a wanted log
 	failed. Appends to a log wait while it is restored. If the command fails, existing logs keep their
 	settings.
 
@@ -736,7 +754,9 @@ On a standby host, _FILE_ configures its future node, and *--dir* _DIR_ names th
 *standby follow* *--config* _FILE_ *--from* _HOST_[:_PORT_],... [*--interval* _TIME_] [*--listen* _ADDRESS_:_PORT_ *--allow* _ID_[:_SERIAL_],...] [*--metrics* _ADDRESS_:_PORT_]
 	Stores a new cut every _TIME_ (1s). *--from* lists all servers of the main site, or a follower that
 	has *--listen*. It exits with 0 when it is stopped or promoted, and with 5 if the main site has lost
-	records that the stored cut has. It retries after other failures.
+	records that the stored cut has. It retries after other failures. Write an IPv6 address in brackets.
+	A link ends when the CA, the certificate or the key of one of its hosts changes, and is made again
+	with the new files. It gets new keys after *security.rekey*.
 
 *standby status* *--config* _FILE_ [*--wait* [*--timeout* _TIME_]]
 	Shows the cut's age, each log's next offset, and what delays a newer cut. It fails unless this host
@@ -745,9 +765,10 @@ On a standby host, _FILE_ configures its future node, and *--dir* _DIR_ names th
 	_received_bytes_, _delay_ and _cut_. That is null, or has time_ns, age_ns, history, feature_level,
 	from, nodes and logs.
 
-*standby promote* *--config* _FILE_ *--main-is-off*
+*standby promote* *--config* _FILE_ *--main-is-off* [*--from* _HOST_[:_PORT_],...]
 	Ends the following for good, and makes the node's data directory from the cut. Later records are
-	lost. It is refused while a server of the main site answers. Then run *recover* with the old nodes as
+	lost. It is refused while a server of the main site answers, or cannot be called, as when its name does
+	not resolve. *--from* names the servers in place of the follower's list. Then run *recover* with the old nodes as
 	*--lost*. *--json* prints _node_, _drill_, _config_, _data_dir_, _arena_dir_, _socket_, _cut_time_ns_,
 	_logs_ and _lost_.
 
@@ -794,8 +815,10 @@ These commands work on the data directory of a stopped node.
 	and the array _split_. Each element has _id_, _time_ns_ and _logs_, with each log's _decision_:
 	committed, aborted, refused, prepared, missing or unknown. _TIME_ bounds each wait (30s).
 
-*replica export* _LOG_ _DIR_ [*--from* _OFFSET_] [*--length-prefix*]
-	Prints the replica's records as *tail* does, including uncommitted ones. If the replica is
+*replica export* _LOG_ _DIR_ [*--from* _OFFSET_] [*--json*|*--length-prefix*] [*--values-only*]
+	Prints the replica's records as *tail* does, including uncommitted ones. *--json* keeps every field,
+	and *append --from-json* reads it. The other forms stop with exit code 1 at a record that has more than a
+	value, and the default form also at one that is not one line. *--values-only* lets them go on. If the replica is
 	corrupt, it prints the intact records and exits with 5.
 
 *recover* *--config* _FILE_ *--lost* _IDS_ [_REPORT_...] [*--dry-run* | *--yes*]

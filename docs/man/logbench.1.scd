@@ -21,9 +21,12 @@ logbench - measure a Leat cluster and the limits of its host
 # DESCRIPTION
 
 Without *--attach* or *--gateways*, a load runs on a private cluster. logbench starts this build's *leatd*(8) in
-a temporary directory below *--directory*, and removes it afterwards. With *append* or *tail* and
-*--attach*, the records stay in that node's log *default*. *--help* lists the options. An option that a command does not use
-is refused.
+a temporary directory below *--directory*, and removes it afterwards. With *--attach*, logbench creates
+a log of its own, and deletes it, also after Ctrl-C. The attached node leads that log if it has a replica.
+*--help* lists the options. An option that a command does not use is refused.
+
+*--target* _NAME_ makes *append* and *tail* use an existing log instead, or with *--partitions* an existing topic.
+The records stay there, and its retention may delete older ones. logbench then moves no leader.
 
 *--encrypt* encrypts the private cluster's links. *--rekey* _TIME_ does the same, with new keys after 1s, 10s, 60s
 or 600s. *--pace* _TIME_ sets the nodes' *worker.pace* to 100us, 250us, 500us, 1ms or 2ms.
@@ -40,8 +43,8 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 	Measures the latency and rate of appends. A timeline in steps of 100 ms marks new segments, trims
 	and elections. *--follower* puts the clients on a follower's host.
 
-	*--partitions* _N_ appends to the topic logbench-_N_, with a key of 8 bytes beside each value of *--size*.
-	With *--attach*, logbench creates the topic unless it exists, moves no leader, and does not delete it.
+	*--partitions* _N_ appends to a new topic, with a key of 8 bytes beside each value of *--size*.
+	With *--attach*, logbench moves none of its leaders.
 	*--linger* _TIME_ gathers up to half of *--in-flight* by partition: see *leat_append*(3).
 
 	*--loss* _PERCENT_, *--delay* _TIME_ and *--bottleneck* _MBITS_ put a switch between the nodes. The delay
@@ -166,8 +169,8 @@ gateways, this node leads the echo's logs if it has their replicas. With both *-
 
 *--commands* _FILE_
 	Sends the lines of _FILE_ in turn, and then begins again. *-* is stdin. A line is sent without
-	its LF or CRLF, and without a byte order mark. Empty lines are skipped. An empty file and UTF-16
-	are refused. Only the calls of one session are applied in the order of the file.
+	its LF or CRLF, and without a byte order mark. Empty lines are skipped. An empty file, a line of
+	blanks, UTF-16 and a file with only CR between its lines are refused. Only the calls of one session are applied in the order of the file.
 
 *--hex*
 	Each line has a command's bytes in hexadecimal, with or without blanks between them.

@@ -83,6 +83,7 @@ def commands_come_from_a_file(cluster: Cluster) -> None:
 def bad_input_is_refused(cluster: Cluster) -> None:
     for data, more, saying in ((b"", (), "is empty"), (b"\xef\xbb\xbf\r\n\n", (), "is empty"),
                                ("a\n".encode("utf-16"), (), "UTF-16"), (b"00\n0g\n", ("--hex",), "in:2: expected"),
+                               (b"a\rb\r", (), "end with CR"), (b"a\n \t\n", (), "in:2: the line has only blanks"),
                                (b"abc", ("--hex",), "in:1:"), (b"a\n" + b"b" * 2**20, (), "in:2: the command has")):
         bench(cluster, "call", "--local", 1, "--commands", written(cluster, "in", data), *more, code=1, saying=saying)
     for words, saying in (("--commands none", "cannot read none"), ("--commands .", "Is a directory"),
@@ -256,6 +257,23 @@ def ctrl_c_leaves_nothing(cluster: Cluster) -> None:
         same(list(Path(cluster.dir).glob("logbench*")), [], "the page")
 
 
+def an_attached_run_has_its_own_log(cluster: Cluster) -> None:
+    node = cluster.start()
+    load = "--attach", node.socket, "--rate", 100, "--ack", "replicated"
+    append = "append", "--no-limits"
+    for words in append, ("tail",), (*append, "--partitions", 2):
+        bench(cluster, *words, *load, *BRIEF)
+    for words in ("tail",), (*append, "--partitions", 2):
+        with started(cluster, *words, *load, "--seconds", "1h") as program:
+            until(lambda: own_logs(cluster), "logbench's log", WAIT)
+            program.terminate()
+            same(program.communicate(timeout=WAIT)[1], "logbench: interrupted\n", "its last words")
+    same((own_logs(cluster), ask(node, "tail-position", "default")["next_offset"]), ([], 0), "what is left")
+    bench(cluster, *append, *load, "--target", "none", code=1, saying="the log none")
+    bench(cluster, *append, "--attach", node.socket, "--rate", 100, "--target", "default", *BRIEF)
+    check(ask(node, "tail-position", "default")["next_offset"] > 0, "the named log has no records")
+
+
 def the_feature_level_stays(cluster: Cluster) -> None:
     node = cluster.start()
     bench(cluster, "call", "--attach", node.socket, code=1, saying="feature level 6")
@@ -266,7 +284,8 @@ def the_feature_level_stays(cluster: Cluster) -> None:
 
 
 ONE = nodes(1) | {"idle": "block"}
-STAGES = {"short": {commands_come_from_a_file: ONE, bad_input_is_refused: ONE, runs_are_compared: ONE},
+STAGES = {"short": {commands_come_from_a_file: ONE, bad_input_is_refused: ONE, runs_are_compared: ONE,
+                    an_attached_run_has_its_own_log: ONE},
           "slow": {gateways_take_a_thousand_sessions: ONE, a_stall_is_not_hidden: ONE,
                    a_lost_session_fails_the_run: ONE,
                    hdr_histogram_reads_the_files: ONE, a_private_cluster_is_removed: ONE, ctrl_c_leaves_nothing: ONE,

@@ -39,7 +39,7 @@ foreach folder, names : {
     'network': ['bad_links', 'cards', 'copies', 'joins_and_repairs', 'namespaces', 'network', 'packets', 'udp'],
     'security': ['access', 'audit', 'cert', 'encryption', 'grants', 'hostile', 'revocation'],
     'storage': ['caches', 'disk', 'divergence', 'failure', 'lost_files', 'repair', 'sick_host', 'space', 'storage', 'tiering'],
-    'tools': ['bad_input', 'cli', 'cluster', 'demo', 'environment', 'health', 'json', 'metrics', 'setup', 'top', 'tuning',
+    'tools': ['bad_input', 'cli', 'cluster', 'demo', 'environment', 'exports', 'health', 'json', 'metrics', 'setup', 'top', 'tuning',
       'typed_input'],
     'topics': ['bank', 'bookmarks', 'compaction', 'consumers', 'groups', 'topic_rows', 'topics', 'txn', 'txn_links'],
   }
@@ -51,7 +51,7 @@ foreach name, bound : {'bookmarks': 900, 'caches': 400, 'client_nodes': 600, 'ti
     'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
     'readers': 400, 'sick_host': 400, 'joins_and_repairs': 400, 'levels': 240, 'tuning': 200,
     'topics': 400, 'backup_history': 400, 'consumers': 400, 'json': 120, 'histories': 400, 'owners': 400, 'packing': 120, 'backup_verdicts': 400,
-    'bad_input': 240, 'typed_input': 240, 'tail': 240, 'append': 240, 'logs': 400, 'cli': 240, 'hostile': 300,
+    'bad_input': 240, 'exports': 240, 'typed_input': 240, 'tail': 240, 'append': 240, 'logs': 400, 'cli': 240, 'hostile': 300,
     'demo': 300, 'access': 240, 'revocation': 240, 'grants': 240, 'audit': 240, 'sessions': 240, 'clock': 240, 'environment': 240, 'limits': 240,
     'lost_files': 300, 'divergence': 300, 'restore': 240, 'cluster': 240, 'udp': 300, 'network': 300, 'block': 240, 'spinning': 240,
     'encryption': 600, 'cert': 240, 'txn': 400, 'txn_links': 300, 'bad_links': 400, 'backup_txn': 400, 'backup_cut': 400, 'bank': 600,

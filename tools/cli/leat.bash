@@ -57,10 +57,10 @@ _leat() {
   fi
   $helps && return
   case $command in
-    append) options='--log --ack --lines --length-prefix --raw --size --batch --if-offset --writer-epoch --timeout
+    append) options='--log --ack --lines --length-prefix --from-json --raw --size --batch --if-offset --writer-epoch --timeout
       --in-flight --quiet --topic --key --key-separator --header --null --create-time' ;;
     tail) options='--log --from --last --count --follow --level --raw --lines --length-prefix --topic --consumer
-      --group --lease --bookmark --null --key-separator' logs=true ;;
+      --group --lease --bookmark --null --key-separator --values-only' logs=true ;;
     tail-position) options=--level logs=true ;;
     lock) options='--server --lease --wait --user --tls --tls-ca --allow-insecure' ;;
     fence) options=--timeout logs=true ;;
@@ -100,10 +100,10 @@ _leat() {
     'service replay') options='--backup --key-file --from-snapshot --history --last --count --from --to --user --session --match --rejected' ;;
     'service rm') options=--yes ;;
     txn) options='--if-offset --timeout --quiet' ;;
-    'log move') options='--to --from --cancel --unpin --no-wait --timeout' logs=true ;;
+    'log move') options='--to --from --cancel --unpin --fewer-replicas --no-wait --timeout' logs=true ;;
     'node add') options='--client --rack --id' ;;
     'node replace') options='--rack --id' ;;
-    'node remove' | 'node rm') options='--no-wait --timeout' ;;
+    'node remove' | 'node rm') options='--fewer-replicas --no-wait --timeout' ;;
     'node upgrade') options='--level' ;;
     'node drain') options='--end --no-wait --timeout' ;;
     'node prefer') options='--rack --end' ;;
@@ -118,7 +118,8 @@ _leat() {
     'cluster up') options='--dir --nodes --net --replicated --encrypt --standby --sql --kv --kafka --grpc --sql-port --kv-port --kafka-port --grpc-port --no-start --timeout' common='--json --help' ;;
     'cluster add') options='--client --dir --rack --timeout' common='--json --help' ;;
     'cluster replace') options='--dir --rack --timeout' common='--json --help' ;;
-    'cluster start' | 'cluster remove') options='--dir --timeout' common='--json --help' ;;
+    'cluster start') options='--dir --timeout' common='--json --help' ;;
+    'cluster remove') options='--dir --fewer-replicas --timeout' common='--json --help' ;;
     'cluster down') options='--dir --purge' common='--json --help' ;;
     cluster\ *) options=--dir common='--json --help' ;;
     format) options='--config --join' common='--json --help' ;;
@@ -131,14 +132,14 @@ _leat() {
     health) options=--strict ;;
     doctor) options='--config --link --seconds --timeout' common='--json --help' ;;
     backup) options='--log --topic --database --service --verify --key-file --max-pause' ;;
-    restore) options='--log --topic --database --service --run --until --replicas --arena --no-retention --key-file' ;;
+    restore) options='--log --topic --database --service --run --until --replicas --arena --no-retention --apply-retention --key-file' ;;
     'standby serve') options='--config --listen --allow --pause --max-pause --metrics' common='--json --help' ;;
     'standby follow') options='--config --from --dir --interval --listen --allow --metrics' common='--json --help' ;;
     'standby status') options='--config --dir --wait --timeout' common='--json --help' ;;
-    'standby promote') options='--config --main-is-off --drill --dir' common='--json --help' ;;
+    'standby promote') options='--config --main-is-off --from --drill --dir' common='--json --help' ;;
     recover) options='--config --lost --report --dry-run --yes' common='--json --help' ;;
     inspect) options='--identity --logs --votes --journal --segments --frames' common='--json --help' ;;
-    'replica export') options='--from --length-prefix' common=--help ;;
+    'replica export') options='--from --length-prefix --values-only' common='--json --help' ;;
     'replica rebuild') common='--json --help' ;;
     verify) options='--log --digest --begin --end --transactions' common='--json --help' ;;
   esac
@@ -150,7 +151,7 @@ _leat() {
     --ack | --level) mapfile -t COMPREPLY < <(compgen -W 'durable replicated' -- "$word"); return ;;
     --replicas) mapfile -t COMPREPLY < <(compgen -W '1 3 5 7' -- "$word"); return ;;
     --to | --rack | --id | --join) return ;;
-    --from) [[ $command != 'log move' && $command != 'standby follow' ]] || return
+    --from) [[ $command != 'log move' && $command != standby\ * ]] || return
       mapfile -t COMPREPLY < <(compgen -W 'start end today yesterday -10m -1h' -- "$word"); return ;;
     --net) mapfile -t COMPREPLY < <(compgen -W 'memif udp' -- "$word"); return ;;
     --nodes) mapfile -t COMPREPLY < <(compgen -W '1 3 5 7' -- "$word"); return ;;

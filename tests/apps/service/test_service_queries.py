@@ -75,7 +75,9 @@ def the_tool_explains_each_failure(cluster):
         same(run(service.node, "service", verb, service.name, data=typed.encode()).stdout, b"a\nb\rc \nd\n", verb)
         same(run(service.node, "service", verb, service.name, "--raw", data=b"echo a\r\n").stdout, b"a\r\n", "--raw")
         said = run(service.node, "service", verb, service.name, data="total\r\n".encode("utf-16"), code=1).stderr
-        check(b"is UTF-16" in said and b"was rejected" in said, said)  # by the service, which got the bytes
+        check(b"is UTF-16" in said and b"was rejected" not in said, said)
+        said = run(service.node, "service", verb, service.name, data=b"total\rtotal\r", code=1).stderr
+        check(b"end with CR" in said, said)
     fails(1, "the query was rejected: unknown verb", "query", service.name, "nonsense")
     fails(1, "the answer has more than", "query", service.name, "zeros 2000000")
     said = run(service.node, "service", "call", service.name, data=b"x" * (2 ** 20 - 47), code=1).stderr

@@ -361,8 +361,23 @@ def past_retention(cluster):
     run(one, "log", "configure", "large", "--retention-bytes", "2MiB")
     run(one, "backup", dest, "--log", "default")
     remove(one, "aged", "large")
-    said = run(one, "restore", dest, "--until", time_ns).stderr.decode()
-    check(all(f"log '{name}' are past its retention" in said for name in ("aged", "large")), said)
+    for name in "aged", "large":
+        refused(one, "restore", dest, "--until", time_ns, "--log", name,
+                saying=[f"log '{name}'", "past its retention", "--no-retention", "--apply-retention"])
+    check(b"aged" not in run(one, "log", "ls", "--names").stdout, "a refused restore has made a log")
+    run(one, "restore", dest, "--log", "aged", "--no-retention")
+    check(texts(one, "aged")[-1] == "young" and ask(one, "log", "info", "aged")["retention_ns"] == 0, "the records")
+    run(one, "restore", dest, "--until", time_ns, "--log", "large", "--apply-retention")
+    check(ask(one, "log", "info", "large")["retention_bytes"] == 2 * MIB, "the retention")
+
+
+def compacted_past_retention(cluster):
+    one, dest = cluster.start(), os.path.join(cluster.dir, "backup")
+    run(one, "topic", "create", "t", "--partitions", 1, "--compact", "--compact-lag", 0, "--retention-age", "1ms")
+    run(one, "append", "--topic", "t", "--key", "k", data=b"old\n")
+    run(one, "backup", dest)
+    run(one, "topic", "rm", "t", "--yes")
+    refused(one, "restore", dest, saying=["log 't.0'", "past its retention of 1ms"])
 
 
 def stop_when(process, condition, what):
@@ -468,7 +483,8 @@ TESTS = [
     ("--until chooses the logs of that time", logs_of_a_time, settings(1)),
     ("a failed copy is reported until it succeeds, and links are replaced", failures_are_kept, settings(1)),
     ("a restore keeps the settings of live logs", live_settings, settings(1, more=CLIENTS)),
-    ("a restore warns of records that are past retention", past_retention, settings(1)),
+    ("a restore refuses records that are past retention", past_retention, settings(1)),
+    ("so does the restore of a compacted topic", compacted_past_retention, settings(1)),
     ("an interrupted backup and restore continue", interruptions, settings(1)),
 ]
 

@@ -7,6 +7,7 @@ import shlex
 import subprocess
 import sys
 import time
+from pathlib import Path
 
 import folders  # noqa: F401
 from cluster import LEAT, LEATD, PATIENCE, check, run_tests, wait_for
@@ -146,11 +147,30 @@ def saved_lines(cluster):
         leat(node, "append -q --key-separator :", data=text.encode())
     leat(node, "txn -q", data="\ufeffdefault\t5\r\n\r\n".encode())
     leat(node, "append -q", data="\ufeff6\n".encode())
-    for line in "append -q --key-separator :", "txn -q":
-        leat(node, line, 1, ["UTF-16", "iconv"], "default\t:7\r\n".encode("utf-16"))
+    for line in "append -q", "append -q --key-separator :", "txn -q":
+        for text in "default\t:7\r\n", "\n7":
+            leat(node, line, 1, ["UTF-16", "iconv"], text.encode("utf-16"))
+        leat(node, line, 1, ["end with CR"], b"default\t:7\rdefault\t:8\r")
+    for text in b'"ann, jr",7\n', b'ann,"7\n8,9"\n':
+        leat(node, "append -q --key-separator ,", 1, ["line 1 has a quoted field"], text)
+    leat(node, "append -q --key-separator :", data=b'"ann":"7"\n')
+    leat(node, "append -q", data=b"8\r9\n")
     found = [(row.get("key"), row["data"]) for row in map(json.loads, leat(node, "tail --json").splitlines())]
     check(found == [("ann", "1\r\n"), ("ann", "2\r\n"), ("ann", "3\n"), ("ann", "4\n"), (None, "5\r\n"),
-                    (None, "\ufeff6\n")], f"{found}")
+                    (None, "\ufeff6\n"), ('"ann"', '"7"\n'), (None, "8\r9\n")], f"{found}")
+
+
+def saved_bookmarks(cluster):
+    node, place = with_orders(cluster), Path(cluster.dir, "place")
+    leat(node, "tail orders --bookmark place --count 5")
+    text = place.read_text()
+    for saved in "\ufeff" + text, text.replace("\n", "\r\n"), text + "\n", text.replace("\n", " \t\n"), text.strip():
+        place.write_bytes(saved.encode())
+        check(leat(node, "tail orders --bookmark place --count 1") == "5\n", repr(saved))
+    for saved, cause in ((b"", "is empty"), ("\ufeff\r\n".encode(), "is empty"), (text.encode("utf-16"), "UTF-16"),
+                         (text.replace("\n", "\r").encode(), "end with CR")):
+        place.write_bytes(saved)
+        check(leat(node, "tail orders --bookmark place", 1, [cause]) == "" and place.read_bytes() == saved, cause)
 
 
 REFUSED = [  # (command line, exit code, parts of the message)
@@ -299,6 +319,7 @@ TESTS = [
     ("the last records of a trimmed log", trimmed_tails, {"count": 1}),
     ("CRLF separates batches", line_endings, {"count": 1}),
     ("keyed lines as editors save them", saved_lines, {"count": 1}),
+    ("a bookmark file survives an editor", saved_bookmarks, {"count": 1}),
     ("refusals name the cause", refusals, {"count": 1}),
     ("aliases and warnings", aliases_and_warnings, {"count": 1}),
     ("configurations", configurations, {"count": 1}),

@@ -105,7 +105,8 @@ def keys_and_headers(cluster):
     done = ask(node, "append", "--topic", "orders", data=(b"x" * 1015 + b"\n") * 40)
     check(sorted(row["appended"] for row in done["partitions"]) == [8, 16, 16], f"records without a key: {done}")
     node.stop()
-    exported = subprocess.run([LEAT, "replica", "export", "1", node.data], capture_output=True, check=False)
+    exported = subprocess.run([LEAT, "replica", "export", "1", node.data, "--values-only"], capture_output=True,
+                              check=False)
     check(exported.stdout == b"a\nb\n\ne\n1\n", f"{exported}")
 
 

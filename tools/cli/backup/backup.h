@@ -22,6 +22,7 @@
  *   leat_backup.c      leat backup
  *   leat_restore.c     leat restore: logs and their settings
  *   restore_target.c   leat restore: what the cluster has already
+ *   restore_retention.c  leat restore: records that retention would delete at once
  *   restore_until.c    leat restore: the logs and records of a point in time
  *   restore_txn.c      leat restore: whole transactions
  *   restore_markers.c  leat restore: the ends of Kafka's open transactions
@@ -592,6 +593,8 @@ struct restore_target {
 /* Compares the selected logs with the cluster's, and sets `restored_id`, `found` and
  * `keeps_settings`. Refuses what could not be completed. Changes nothing. */
 int restore_survey(struct backup *backup, const struct restore_target *target);
+/* After that. */
+int restore_check_retention(struct backup *backup);
 
 /* ---- restore_consumers.c ---- */
 

@@ -23,8 +23,9 @@
 
 static const char help[] =
     "usage: leat restore DEST [--log LOG]... [--topic TOPIC]... [--database NAME]...\n"
-    "                         [--run N] [--until TIME] [--replicas N] [--no-retention]\n"
-    "                         [--service NAME]... [--arena SIZE] [--key-file FILE]\n"
+    "                         [--run N] [--until TIME] [--replicas N] [--service NAME]...\n"
+    "                         [--no-retention | --apply-retention] [--arena SIZE] [--key-file "
+    "FILE]\n"
     "\n"
     "Restores a backup of leat backup into a running cluster that does not have its records.\n"
     "Offsets, timestamps, settings, owners, grants and fences are kept. Run the command again to\n"
@@ -36,6 +37,7 @@ static const char help[] =
     "  --arena SIZE     the largest arena of a log that is created; its segments shrink to fit\n"
     "                   [as in the backup, or the default log's in a cluster with small arenas]\n"
     "  --no-retention   give the logs no retention, so that old records are not trimmed\n"
+    "  --apply-retention  also restore a log whose retention will delete records at once\n"
     "  --key-file FILE  the secret of an encrypted backup\n"
     "\n"
     "examples:\n"
@@ -51,7 +53,7 @@ struct restore {
     uint64_t arena_bytes; /* 0: not given */
     uint64_t backup_number;
     bool has_until, has_backup_number;
-    bool no_retention;
+    bool no_retention, applies_retention;
     struct restore_target target;
     unsigned node_count;
     uint64_t feature_level;
@@ -160,7 +162,10 @@ static int restore_prepare(struct restore *restore)
             backup_service_flag(&backup->logs[i]) != LEAT_LABEL_CONTROL)
             entry->retention_bytes = entry->retention_ns = 0;
     }
-    return exit_code == CLI_OK ? restore_survey(backup, &restore->target) : exit_code;
+    if (exit_code == CLI_OK)
+        exit_code = restore_survey(backup, &restore->target);
+    return exit_code == CLI_OK && !restore->applies_retention ? restore_check_retention(backup)
+                                                              : exit_code;
 }
 
 /* ---- one log ---- */
@@ -320,28 +325,6 @@ static int log_settle_other(struct restore *restore, struct backup_log *log)
     return backup_holds_offsets(log) ? CLI_OK : log_settle(restore, log);
 }
 
-/* A log may exceed its retention_bytes by less than a segment. */
-static int log_warn_of_retention(struct backup *backup, const struct backup_log *log,
-                                 uint64_t restored_bytes)
-{
-    const struct leat_log_entry *entry = &log->entry;
-    uint64_t now_ns = backup_now_ns();
-    uint64_t first_ns = now_ns;
-    int exit_code = entry->retention_ns != 0 && log->end_offset > log->oldest_offset
-                        ? restore_time_at(backup, log, log->oldest_offset, &first_ns)
-                        : CLI_OK;
-    bool is_old = first_ns < now_ns && now_ns - first_ns > entry->retention_ns;
-    bool is_large = entry->retention_bytes != 0 && restored_bytes > entry->retention_bytes &&
-                    restored_bytes - entry->retention_bytes >= entry->segment_bytes;
-    if ((is_old || is_large) && !(backup_service_flag(log) & ~(unsigned)LEAT_LABEL_OUTPUT))
-        cli_warn(
-            backup->common,
-            "the first records of log '%s' are past its retention and will be trimmed: to keep "
-            "them, delete the log and restore it with --no-retention",
-            entry->name);
-    return exit_code;
-}
-
 static int log_mark(struct restore *restore, struct backup_log *log)
 {
     char why[512] = "";
@@ -355,14 +338,8 @@ static int log_mark(struct restore *restore, struct backup_log *log)
 
 static int log_fill(struct restore *restore, struct backup_log *log)
 {
-    struct backup *backup = &restore->backup;
-    uint64_t before_bytes = backup->moved_bytes;
-    if (log->keeps_settings)
-        return CLI_OK;
-    int exit_code = restore_records(backup, log, restore->feature_level);
-    return exit_code == CLI_OK
-               ? log_warn_of_retention(backup, log, backup->moved_bytes - before_bytes)
-               : exit_code;
+    return log->keeps_settings ? CLI_OK
+                               : restore_records(&restore->backup, log, restore->feature_level);
 }
 
 /* The first offset at which the restore appends anything but the log's own record. */
@@ -533,9 +510,10 @@ int cli_restore(int count, char **arguments)
         {"replicas", CLI_NUMBER, &restore.replicas, &has_replicas},
         {"arena", CLI_SIZE, &restore.arena_bytes, &has_arena},
         {"no-retention", CLI_FLAG, &restore.no_retention, NULL},
+        {"apply-retention", CLI_FLAG, &restore.applies_retention, NULL},
         {"key-file", CLI_TEXT, &key_file, NULL},
     };
-    int exit_code = cli_read(&common, options, 10, count, arguments);
+    int exit_code = cli_read(&common, options, 11, count, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count == 0)
@@ -546,6 +524,8 @@ int cli_restore(int count, char **arguments)
     if (has_replicas && (restore.replicas % 2 == 0 || restore.replicas > LEAT_REPLICAS_MAX))
         return cli_usage(&common, "--replicas is %" PRIu64 ", expected 1, 3, 5 or 7",
                          restore.replicas);
+    if (restore.no_retention && restore.applies_retention)
+        return cli_usage(&common, "expected at most one of --no-retention and --apply-retention");
     if (has_arena && restore.arena_bytes < LEAT_ARENA_BYTES_MIN)
         return cli_usage(&common, "--arena is %" PRIu64 " bytes, expected at least 2MiB",
                          restore.arena_bytes);

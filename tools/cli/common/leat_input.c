@@ -90,12 +90,15 @@ static int next_line(struct cli_input *input, size_t *ret_bytes)
 }
 
 /* A byte order mark would join a key. Files that were concatenated have one on a later line too. */
-static int line_unmark(struct cli_input *input, size_t *io_bytes)
+static int line_check(struct cli_input *input, size_t *io_bytes)
 {
     char *line = input->record;
-    if (input->record_count == 0 && leat_is_utf16(line, *io_bytes))
-        return input_broken(input, LEAT_UTF16_ADVICE);
-    if (*io_bytes <= input->record_max && leat_has_bom(line, *io_bytes)) {
+    const char *problem =
+        leat_line_problem(line, *io_bytes, input->record_count == 0, !input->is_text);
+    if (problem)
+        return input_broken(input, "%s%s", problem,
+                            input->is_text ? "" : ", or append its bytes with --raw");
+    if (input->is_text && *io_bytes <= input->record_max && leat_has_bom(line, *io_bytes)) {
         *io_bytes -= LEAT_BOM_BYTES;
         memmove(line, line + LEAT_BOM_BYTES, *io_bytes);
     }
@@ -151,8 +154,8 @@ int cli_input_next(struct cli_input *input, size_t *ret_bytes)
                                                  : 1;
     if (more > 0 && input->cut != CLI_LINES)
         more = next_bytes(input, wanted, ret_bytes);
-    else if (more > 0 && input->is_text)
-        more = line_unmark(input, ret_bytes);
+    else if (more > 0)
+        more = line_check(input, ret_bytes);
     input->record_count += more > 0;
     if (more > 0)
         input->last_bytes =

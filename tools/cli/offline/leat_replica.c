@@ -5,26 +5,30 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/layout/keyed.h"
 #include "base/layout/records.h"
 #include "client/expansion.h"
-#include "common/leat_cli.h"
+#include "client/stamp.h"
 #include "storage/inspect.h"
+#include "topic/leat_topic.h"
 
 static const char export_help[] =
-    "usage: leat replica export LOG DIR [--from OFFSET] [--length-prefix]\n"
+    "usage: leat replica export LOG DIR [--from OFFSET] [--json | --length-prefix] "
+    "[--values-only]\n"
     "\n"
     "Prints the records of LOG in the data directory DIR of a stopped node, as leat tail does.\n"
     "Use it to save the records of a diverged replica before you rebuild it. The last records\n"
-    "may never have been committed.\n"
+    "may never have been committed. Without --json, it fails at a record that it cannot print "
+    "whole.\n"
     "\n"
     "  --from OFFSET    skip the records below this offset\n"
-    "  --length-prefix  print a 4-byte length before each record\n"
-    "\n"
+    "  --json           print every field of each record, for leat append --from-json\n"
+    "  --length-prefix  print a 4-byte length before each record\n" CLI_VALUES_HELP "\n"
     "example:\n"
-    "  leat replica export orders data/node2 >orders.node2\n";
+    "  leat replica export orders data/node2 --json >orders.node2\n";
 
 static const char rebuild_help[] =
     "usage: leat replica rebuild LOG DIR [--json]\n"
@@ -91,81 +95,222 @@ static int replica_operands(const struct cli_common *common, uint32_t *ret_log)
     return CLI_OK;
 }
 
-/* ---- export ---- */
+/* ---- export: verdicts (leat/owner.h) ---- */
 
-struct export_options {
+struct verdict {
+    bool is_of_split; /* else of a transaction of `producer` */
+    int64_t producer;
+    uint64_t offset;
+    bool counts;
+};
+
+struct exporting {
     uint64_t from_offset;
-    bool length_prefix;
+    struct cli_output output;
+    struct verdict *verdicts;
+    size_t verdict_count;
+    bool lacks_memory, is_refused;
     struct leat_decompressor decompressor;
     int error; /* of the last compressed batch that could not be expanded */
     uint64_t error_offset;
 };
 
+/* The first record stands for all (PK3). */
+static struct leat_stamp stamp_of(const struct leat_frame *frame, const void *payload)
+{
+    struct leat_records records;
+    struct leat_part part = {0};
+    if (leat_frame_type(frame) != LEAT_FRAME_RECORD ||
+        !(frame->type_flags & LEAT_FRAME_FLAG_PROVISIONAL))
+        return (struct leat_stamp){0};
+    leat_records_begin(&records, frame, payload);
+    (void)leat_records_next(&records, &part);
+    return stamp_parse(part.bytes, part.length_bytes);
+}
+
+static void verdict_note(void *context, uint64_t position, const struct leat_frame *frame,
+                         const void *payload)
+{
+    struct exporting *job = context;
+    const struct leat_stamp stamp = stamp_of(frame, payload);
+    const size_t count = job->verdict_count;
+    const bool is_of_split = !(stamp.flags & STAMP_ENDS_TXN);
+    (void)position;
+    if (!(stamp.flags & (STAMP_MARKER | LEAT_STAMP_LAST)) || frame->offset < job->from_offset)
+        return;
+    struct verdict *all = (count & (count - 1)) != 0
+                              ? job->verdicts
+                              : reallocarray(job->verdicts, 2 * count + 1, sizeof(*all));
+    job->lacks_memory |= !all;
+    if (!all)
+        return;
+    job->verdicts = all;
+    all[job->verdict_count++] =
+        (struct verdict){is_of_split, is_of_split ? 0 : stamp.producer, frame->offset,
+                         !(stamp.flags & (LEAT_STAMP_ABORT | LEAT_STAMP_VOID))};
+}
+
+static int verdict_compare(const void *one, const void *other)
+{
+    const struct verdict *a = one, *b = other;
+    if (a->is_of_split != b->is_of_split)
+        return a->is_of_split - b->is_of_split;
+    if (a->producer != b->producer)
+        return a->producer < b->producer ? -1 : 1;
+    return (a->offset > b->offset) - (a->offset < b->offset);
+}
+
+/* By the next verdict. A record that has none yet is kept, like any uncommitted one. */
+static bool is_withdrawn(const struct exporting *job, struct verdict record)
+{
+    size_t low = 0, high = job->verdict_count;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (verdict_compare(&job->verdicts[middle], &record) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < job->verdict_count && job->verdicts[low].is_of_split == record.is_of_split &&
+           job->verdicts[low].producer == record.producer && !job->verdicts[low].counts;
+}
+
+static bool frame_counts(const struct exporting *job, const struct leat_frame *frame,
+                         const void *payload)
+{
+    const struct leat_stamp stamp = stamp_of(frame, payload);
+    const struct verdict of_txn = {.producer = stamp.producer, .offset = frame->offset};
+    const struct verdict of_split = {.is_of_split = true, .offset = frame->offset};
+    return !(stamp.flags & STAMP_MARKER) &&
+           !((stamp.flags & LEAT_STAMP_TXN) && is_withdrawn(job, of_txn)) &&
+           !((stamp.flags & LEAT_STAMP_SPLIT) && !(stamp.flags & LEAT_STAMP_LAST) &&
+             is_withdrawn(job, of_split));
+}
+
+/* ---- export ---- */
+
+/* False: it is a filler (CP4). */
+static bool message_of(const uint8_t *record, size_t bytes, bool is_keyed,
+                       struct leat_envelope *ret_message)
+{
+    static struct leat_header headers[LEAT_MESSAGE_HEADERS];
+    const struct leat_keyed_prefix prefix =
+        is_keyed ? leat_keyed_parse(record, bytes) : (struct leat_keyed_prefix){0};
+    struct leat_envelope message = {
+        .flags = (prefix.flags & LEAT_KEYED_NULL ? LEAT_ENVELOPE_NULL : 0) |
+                 (prefix.flags & LEAT_KEYED_TIMED ? LEAT_ENVELOPE_TIMED : 0),
+        .key = prefix.flags & LEAT_KEYED_HAS_KEY ? record + sizeof(prefix) : NULL,
+        .key_length = prefix.key_bytes,
+        .value = record + prefix.value_at,
+        .value_length = bytes - prefix.value_at,
+        .headers = headers,
+        .header_count = prefix.header_count};
+    size_t at = sizeof(prefix) + prefix.key_bytes;
+    for (unsigned i = 0; i < prefix.header_count; i++) {
+        struct leat_keyed_header lengths;
+        memcpy(&lengths, record + at, sizeof(lengths));
+        const char *name = (const char *)record + at + sizeof(lengths);
+        headers[i] = (struct leat_header){name, lengths.name_bytes, name + lengths.name_bytes,
+                                          lengths.value_bytes};
+        at += sizeof(lengths) + lengths.name_bytes + lengths.value_bytes;
+    }
+    for (unsigned i = 0; i < prefix.header_count && (prefix.flags & LEAT_KEYED_NULL_HEADERS); i++) {
+        if (headers[i].value_length == 0 && (record[at + i / 8] >> i % 8 & 1))
+            headers[i].value = NULL;
+    }
+    if (prefix.flags & LEAT_KEYED_TIMED)
+        memcpy(&message.create_time_ns, record + prefix.value_at - sizeof(int64_t),
+               sizeof(int64_t));
+    *ret_message = message;
+    return !(prefix.flags & LEAT_KEYED_FILLER);
+}
+
 static void export_frame(void *context, uint64_t position, const struct leat_frame *frame,
                          const void *payload)
 {
-    struct export_options *options = context;
+    struct exporting *job = context;
     struct expansion *expansion = NULL;
     struct leat_records records;
     struct leat_part part;
     uint64_t end_offset = frame->offset + leat_frame_records(frame);
-    (void)position;
-    if (leat_frame_type(frame) != LEAT_FRAME_RECORD || end_offset <= options->from_offset)
+    if (leat_frame_type(frame) != LEAT_FRAME_RECORD || end_offset <= job->from_offset ||
+        job->is_refused || !frame_counts(job, frame, payload))
         return;
     int rc = frame->type_flags & LEAT_FRAME_FLAG_COMPRESSED
-                 ? expansion_open(&options->decompressor, frame, payload, UINT32_MAX, &expansion)
+                 ? expansion_open(&job->decompressor, frame, payload, UINT32_MAX, &expansion)
                  : LEAT_OK;
     if (rc != LEAT_OK) {
-        options->error = rc;
-        options->error_offset = frame->offset;
+        job->error = rc;
+        job->error_offset = frame->offset;
         return;
     }
     leat_records_begin(&records, frame, payload);
-    for (uint64_t offset = frame->offset; offset < end_offset; offset++) {
+    for (uint64_t offset = frame->offset; offset < end_offset && !job->is_refused; offset++) {
+        const struct leat_record record = {
+            .offset = offset, .position = position, .time_ns = frame->time_ns};
+        struct leat_envelope message;
         if (expansion)
             part = expansion_next(expansion);
         else
             (void)leat_records_next(&records, &part);
-        if (offset < options->from_offset)
-            continue;
-        if (frame->type_flags & LEAT_FRAME_FLAG_KEYED) {
-            uint32_t value_at = leat_keyed_parse(part.bytes, part.length_bytes).value_at;
-            part = (struct leat_part){(const uint8_t *)part.bytes + value_at,
-                                      part.length_bytes - value_at};
-        }
-        if (options->length_prefix)
-            fwrite(&part.length_bytes, sizeof(part.length_bytes), 1, stdout);
-        fwrite(part.bytes, 1, part.length_bytes, stdout);
+        if (offset >= job->from_offset &&
+            message_of(part.bytes, part.length_bytes, frame->type_flags & LEAT_FRAME_FLAG_KEYED,
+                       &message))
+            job->is_refused = !cli_put_message(&job->output, &record, &message, CLI_NO_PARTITION);
     }
     expansion_close(expansion);
+}
+
+/* The first walk finds the verdicts. The second reports any damage, after the intact records. */
+static int export_run(const struct cli_common *common, uint32_t log, struct exporting *job)
+{
+    char error[512] = "";
+    int rc = leat_replica_walk(common->operands[1], log, verdict_note, job, error, sizeof(error));
+    if (job->lacks_memory)
+        return replica_fail(common, LEAT_ENOMEM, "");
+    if (rc == LEAT_EINUSE)
+        return replica_fail(common, rc, error);
+    if (job->verdicts)
+        qsort(job->verdicts, job->verdict_count, sizeof(*job->verdicts), verdict_compare);
+    int second =
+        leat_replica_walk(common->operands[1], log, export_frame, job, error, sizeof(error));
+    if (job->is_refused)
+        return CLI_FAILED;
+    if (rc != LEAT_OK || second != LEAT_OK)
+        return replica_fail(common, second != LEAT_OK ? second : rc, error);
+    if (job->error != LEAT_OK)
+        return cli_fail(CLI_DAMAGE, job->error,
+                        "replica export: left out the batch at offset %" PRIu64 ": %s",
+                        job->error_offset, leat_error_text(job->error));
+    return CLI_OK;
 }
 
 int cli_replica_export(int count, char **arguments)
 {
     struct cli_common common = {.name = "replica export", .help = export_help, .offline = true};
-    struct export_options chosen = {0};
+    struct exporting job = {0};
+    bool has_prefix = false, values_only = false;
     const struct cli_option options[] = {
-        {"from", CLI_NUMBER, &chosen.from_offset, NULL},
-        {"length-prefix", CLI_FLAG, &chosen.length_prefix, NULL},
+        {"from", CLI_NUMBER, &job.from_offset, NULL},
+        {"length-prefix", CLI_FLAG, &has_prefix, NULL},
+        {"values-only", CLI_FLAG, &values_only, NULL},
     };
-    char error[512] = "";
     uint32_t log = 0;
-    int exit_code = cli_read(&common, options, 2, count, arguments);
+    int exit_code = cli_read(&common, options, 3, count, arguments);
     if (common.done)
         return exit_code;
-    if (common.json)
-        return cli_usage(&common, "--json is not available: records are printed as they are");
+    if (common.json && (has_prefix || values_only))
+        return cli_usage(&common, "--json takes neither --length-prefix nor --values-only");
+    job.output = (struct cli_output){.form = common.json  ? CLI_FORM_JSON
+                                             : has_prefix ? CLI_FORM_LENGTH_PREFIX
+                                                          : CLI_FORM_RAW,
+                                     .keeps_all = !values_only};
     exit_code = replica_operands(&common, &log);
-    if (exit_code != CLI_OK)
-        return exit_code;
-    int rc =
-        leat_replica_walk(common.operands[1], log, export_frame, &chosen, error, sizeof(error));
-    leat_decompressor_release(&chosen.decompressor);
-    if (rc == LEAT_OK && chosen.error != LEAT_OK)
-        return cli_fail(CLI_DAMAGE, chosen.error,
-                        "replica export: left out the batch at offset %" PRIu64 ": %s",
-                        chosen.error_offset, leat_error_text(chosen.error));
-    return rc == LEAT_OK ? CLI_OK : replica_fail(&common, rc, error);
+    if (exit_code == CLI_OK)
+        exit_code = export_run(&common, log, &job);
+    leat_decompressor_release(&job.decompressor);
+    free(job.verdicts);
+    return exit_code;
 }
 
 /* ---- rebuild ---- */

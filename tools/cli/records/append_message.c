@@ -13,7 +13,7 @@
 bool append_is_keyed(const struct append_run *run)
 {
     return run->key || run->key_separator || run->message.header_count > 0 || run->null_mark ||
-           run->create_time;
+           run->create_time || run->from_json;
 }
 
 int append_message_check(struct append_run *run, const struct cli_common *common,
@@ -21,6 +21,10 @@ int append_message_check(struct append_run *run, const struct cli_common *common
 {
     if (run->key && run->key_separator)
         return cli_usage(common, "expected at most one of --key and --key-separator");
+    if (run->from_json && (run->key || run->key_separator || headers->count > 0 || run->null_mark ||
+                           run->create_time))
+        return cli_usage(common, "--from-json takes keys, headers, nulls and times from its input: "
+                                 "leave their options out");
     if (run->key_separator && run->input.cut == CLI_PIECES)
         return cli_usage(common, "--key-separator cannot split the pieces of --raw: use --key");
     for (unsigned i = 0; i < headers->count; i++) {
@@ -49,7 +53,7 @@ int append_message_check(struct append_run *run, const struct cli_common *common
         run->batches = true; /* only a batch gives a message a condition */
         run->batch_count = 1;
     }
-    run->input.is_text = run->key_separator != NULL;
+    run->input.is_text = run->key_separator || run->from_json;
     return cli_key_separator(common, &run->key_separator);
 }
 
@@ -64,6 +68,16 @@ static bool is_null_mark(const struct append_run *run, const char *value, size_t
     }
     return run->null_mark && length == strlen(run->null_mark) &&
            memcmp(value, run->null_mark, length) == 0;
+}
+
+/* CSV puts a field in quotes if it holds the separator or a line break. */
+static bool splits_quotes(const char *line, size_t key_bytes, const char *value, size_t value_bytes)
+{
+    size_t quotes = 0;
+    for (size_t i = 0; i < key_bytes && line[0] == '"'; i++)
+        quotes += line[i] == '"';
+    return quotes % 2 == 1 ||
+           (value_bytes > 0 && value[0] == '"' && !memchr(value + 1, '"', value_bytes - 1));
 }
 
 bool append_message_parse(struct append_run *run, size_t bytes)
@@ -84,6 +98,14 @@ bool append_message_parse(struct append_run *run, size_t bytes)
         run->message.key = input->record;
         run->message.key_length = (size_t)(separator - input->record);
         value_at = run->message.key_length + separator_bytes;
+        if (input->cut == CLI_LINES && splits_quotes(input->record, run->message.key_length,
+                                                     input->record + value_at, bytes - value_at)) {
+            (void)snprintf(input->broken, sizeof(input->broken),
+                           "%.250s: line %" PRIu64 " has a quoted field that --key-separator or "
+                           "the line's end would split: use another separator, or --from-json",
+                           input->name, input->record_count);
+            return false;
+        }
     }
     run->message.value = input->record + value_at;
     run->message.value_length = bytes - value_at;
@@ -99,6 +121,8 @@ uint32_t append_route(struct append_run *run)
 {
     if (!run->topic)
         return run->log;
+    if (run->partition != CLI_NO_PARTITION)
+        return leat_topic_log(run->topic, run->partition);
     uint64_t now_ns = leat_clock_monotonic_ns();
     if (now_ns - (run->refreshed_ns ? run->refreshed_ns : run->begin_ns) >= CLI_SECOND_NS) {
         (void)leat_topic_refresh(run->topic); /* an append meets any error too */

@@ -65,27 +65,27 @@ static void explain_too_big(struct append_run *run, char *text, size_t text_byte
              input->last_bytes);
     if (run->batch_open > LEAT_BATCH_RECORDS)
         snprintf(text, text_bytes, "a batch holds at most 1024 records: use --batch N");
-    else if (input->record_max + RING_RECORD > run->ring_bytes)
+    else if (run->entry_bytes_max + RING_RECORD > run->ring_bytes)
         snprintf(text, text_bytes,
                  "%s; the record or batch is larger than the log's largest entry (%zu bytes) or "
                  "the client's ring (%zu bytes: see quotas.memory)",
-                 record, input->record_max, run->ring_bytes - RING_RECORD);
+                 record, run->entry_bytes_max, run->ring_bytes - RING_RECORD);
     else if (append_is_keyed(run) && run->batch_open <= 1)
         snprintf(text, text_bytes,
                  "%s; with its key, its headers and their lengths it is larger than the log's "
                  "largest entry (%zu bytes)",
-                 record, input->record_max);
-    else if (run->batch_open > 1 && input->last_bytes <= input->record_max)
+                 record, run->entry_bytes_max);
+    else if (run->batch_open > 1 && input->last_bytes <= run->entry_bytes_max)
         snprintf(text, text_bytes,
                  "with it the batch is larger than the log's largest entry (%zu bytes; each record "
                  "after the first counts 48 bytes more): use smaller batches",
-                 input->record_max);
+                 run->entry_bytes_max);
     else
         snprintf(
             text, text_bytes,
             "%s and is larger than the log's largest entry (%zu bytes): split it, or use a log "
             "created with a higher --largest-entry",
-            record, input->record_max);
+            record, run->entry_bytes_max);
 }
 
 static void explain_error(struct append_run *run, const struct cli_common *common)

@@ -38,6 +38,7 @@ static const char help[] =
     "  --ack LEVEL       durable (on a majority's disks) or replicated (in memory) [durable]\n"
     "  --lines           one record per line, including its line ending [default]\n"
     "  --length-prefix   each record follows its length (4 bytes, little-endian)\n"
+    "  --from-json       each line is a record as leat tail --json prints it, with all its fields\n"
     "  --raw             one record per --size bytes of input\n"
     "  --size SIZE       the record size for --raw [64KiB]\n"
     "  --batch [N]       append atomic batches of N records; without N, empty lines separate\n"
@@ -197,7 +198,7 @@ static int batch_record(struct append_run *run, size_t bytes)
     int rc = LEAT_OK;
     if (run->batch_open == 0) {
         do
-            rc = leat_batch_begin(run->client, run->log, 0, run->input.record_max);
+            rc = leat_batch_begin(run->client, run->log, 0, run->entry_bytes_max);
         while (is_full(run, rc));
     }
     if (rc == LEAT_OK) {
@@ -223,7 +224,9 @@ static int take_record(struct append_run *run, size_t bytes)
     if (run->key_separator && cli_input_is_blank(&run->input) &&
         !memmem(run->input.record, bytes, run->key_separator, strlen(run->key_separator)))
         return LEAT_OK;
-    if (!append_message_parse(run, bytes))
+    if (run->from_json && cli_input_is_blank(&run->input))
+        return LEAT_OK;
+    if (!(run->from_json ? append_json_parse : append_message_parse)(run, bytes))
         return LEAT_EINVAL;
     return run->batches ? batch_record(run, bytes) : start_record(run, bytes);
 }
@@ -318,8 +321,10 @@ static bool append_memory(struct append_run *run)
 {
     struct leat_log_info info;
     int rc = leat_log_info(run->client, run->log, &info);
-    run->input.record_max =
+    run->entry_bytes_max =
         rc == LEAT_OK ? info.entry_bytes_max : RECORD_MAX; /* an append says why */
+    /* JSON takes six bytes for a control character. */
+    run->input.record_max = run->from_json ? 6 * run->entry_bytes_max + 256 : run->entry_bytes_max;
     run->input.wait = wait_for_input;
     run->input.context = run;
     if (run->ack == LEAT_ACK_REPLICATED)
@@ -451,6 +456,7 @@ int cli_append(int count, char **arguments)
         .ack = LEAT_ACK_DURABLE,
         .timeout_ns = 10000000000,
         .in_flight = 1024,
+        .partition = CLI_NO_PARTITION,
         .first_offset = UINT64_MAX,
         .last_offset = UINT64_MAX,
     };
@@ -469,6 +475,7 @@ int cli_append(int count, char **arguments)
         {"ack", CLI_LEVEL, &run.ack, NULL},
         {"lines", CLI_FLAG, &lines, NULL},
         {"length-prefix", CLI_FLAG, &prefix, NULL},
+        {"from-json", CLI_FLAG, &run.from_json, NULL},
         {"raw", CLI_FLAG, &raw, NULL},
         {"size", CLI_SIZE, &run.input.piece_bytes, &sized},
         {"batch", CLI_MAYBE, &batch, NULL},
@@ -482,8 +489,9 @@ int cli_append(int count, char **arguments)
         cli_read(&common, options, sizeof(options) / sizeof(options[0]), count, arguments);
     if (common.done)
         return exit_code;
-    if (lines + prefix + raw > 1)
-        return cli_usage(&common, "expected at most one of --lines, --length-prefix and --raw");
+    if (lines + prefix + raw + run.from_json > 1)
+        return cli_usage(&common,
+                         "expected at most one of --lines, --length-prefix, --from-json and --raw");
     if (sized && !raw)
         return cli_usage(&common, "--size requires --raw");
     if (windowed && run.conditional && run.in_flight > 1)
@@ -502,6 +510,7 @@ int cli_append(int count, char **arguments)
     if (run.input.descriptor > STDIN_FILENO)
         close(run.input.descriptor);
     cli_input_end(&run.input);
+    cJSON_Delete(run.object);
     free(run.acked);
     return exit_code;
 }

@@ -4,6 +4,7 @@
  *
  *   leat_append.c     options, appends and their results
  *   append_message.c  keys, headers and a topic's partitions
+ *   append_json.c     the lines of --from-json
  *   append_report.c   the summary and the errors
  *
  * One thread. Tests: tests/client/test_cli.sh, tests/system/tools/test_cli.py and test_topics.py.
@@ -32,6 +33,7 @@ struct append_run {
     struct leat_client *client;
     size_t ring_bytes;
     struct cli_input input;
+    size_t entry_bytes_max; /* of the log */
     uint32_t log;
     enum leat_ack ack;
     uint64_t timeout_ns;
@@ -49,7 +51,10 @@ struct append_run {
     struct leat_header headers[CLI_LIST_MAX];
     const char *null_mark, *create_time;
     struct leat_envelope message; /* of the input's last record */
-    uint64_t refreshed_ns;        /* when it last looked for added partitions */
+    bool from_json;
+    cJSON *object;         /* that `message` points into */
+    uint32_t partition;    /* that the object names, or CLI_NO_PARTITION */
+    uint64_t refreshed_ns; /* when it last looked for added partitions */
 
     struct acked *acked; /* a ring of the newest; NULL: all are durable */
     uint64_t acked_count;
@@ -73,8 +78,7 @@ struct append_run {
 /* Checks the options for topics, keys and headers. CLI_OK, or an exit code after its message. */
 int append_message_check(struct append_run *run, const struct cli_common *common,
                          const struct cli_list *headers);
-/* Makes `message` of the input's record. False: it has no key separator, and the input is broken.
- */
+/* Makes `message` of the input's record. False: it is malformed, and the input is broken. */
 bool append_message_parse(struct append_run *run, size_t bytes);
 /* The log for `message`. */
 uint32_t append_route(struct append_run *run);
@@ -83,6 +87,11 @@ bool append_is_keyed(const struct append_run *run);
 void append_partition_note(struct append_run *run, const struct leat_result *result);
 /* Adds the topic and those counts to the summary. */
 void append_partitions_json(const struct append_run *run, cJSON *object);
+
+/* ---- append_json.c ---- */
+
+/* As append_message_parse(). */
+bool append_json_parse(struct append_run *run, size_t bytes);
 
 /* ---- append_report.c ---- */
 

@@ -38,12 +38,14 @@ static const char help[] =
     "  --raw            print the records' bytes unchanged [default, except on a terminal]\n"
     "  --lines [N]      add a newline to records that lack one [default on a terminal];\n"
     "                   N is like -n N. A terminal gets control characters escaped\n"
-    "  --length-prefix  print each record's length before it (4 bytes, little-endian)\n"
+    "  --length-prefix  print each record's length before it (4 bytes, little-endian). This\n"
+    "                   export stops at a record that has more than a value: see "
+    "--json\n" CLI_VALUES_HELP
     "  --key-separator SEP  print a record's key and SEP before it, if it has a key\n"
     "  --null MARK      print MARK for a null value\n"
     "  --json           print one JSON object per record: offset, position, time_ns, and data\n"
     "                   (or data_base64 if it is not UTF-8); also partition, key, headers and\n"
-    "                   create_time_ns\n"
+    "                   create_time_ns. leat append --from-json reads them back\n"
     "  --socket PATH    the node's control socket\n"
     "  --config FILE    take the socket from a node's configuration\n"
     "\n"
@@ -222,7 +224,8 @@ static void tail_put(struct tail_run *run, const struct leat_reader *reader,
     if (options->put)
         rc = options->put(&options->output, reader, record);
     else
-        cli_put_record(&options->output, reader, record, CLI_NO_PARTITION);
+        run->bookmarks.is_ahead =
+            !cli_put_record(&options->output, reader, record, CLI_NO_PARTITION);
     run->printed += rc > 0;
     run->torn |= rc < 0;
 }
@@ -247,6 +250,8 @@ static int tail_all(const struct cli_common *common, struct tail_run *run,
             break;
         if (rc == LEAT_OK) {
             tail_put(run, reader, &record);
+            if (run->bookmarks.is_ahead)
+                return CLI_FAILED;
             run->away_ns = 0;
         } else {
             int exit_code = tail_error(common, run, reader, rc, &end);
@@ -380,7 +385,7 @@ int cli_tail(int count, char **arguments)
     struct cli_common common = {.name = "tail", .help = help};
     struct cli_tail_topic tail = {.count = UINT64_MAX, .level = LEAT_ACK_DURABLE};
     const char *log = NULL, *from = NULL, *last = NULL, *lines = NULL;
-    bool prefix = false, raw = false, has_lease = false;
+    bool prefix = false, raw = false, has_lease = false, values_only = false;
     const struct cli_option options[] = {
         {"log", CLI_TEXT, &log, NULL},
         {"topic", CLI_TEXT, &tail.topic, NULL},
@@ -398,6 +403,7 @@ int cli_tail(int count, char **arguments)
         {"raw", CLI_FLAG, &raw, NULL},
         {"lines", CLI_MAYBE, &lines, NULL},
         {"length-prefix", CLI_FLAG, &prefix, NULL},
+        {"values-only", CLI_FLAG, &values_only, NULL},
         {"key-separator", CLI_TEXT, &tail.output.key_separator, NULL},
     };
     int exit_code =
@@ -407,6 +413,9 @@ int cli_tail(int count, char **arguments)
     if (common.json + (lines && !lines[0]) + prefix + raw > 1)
         return cli_usage(&common,
                          "expected at most one of --raw, --lines, --length-prefix and --json");
+    if (values_only && !prefix)
+        return cli_usage(&common, "--values-only needs --length-prefix");
+    tail.output.keeps_all = prefix && !values_only;
     bool ends_lines = !raw && (lines || isatty(STDOUT_FILENO));
     tail.output.form = common.json  ? CLI_FORM_JSON
                        : prefix     ? CLI_FORM_LENGTH_PREFIX

@@ -4,6 +4,7 @@
  */
 #include "records/tail_bookmarks.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -15,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/system/now.h"
+#include "base/text/line.h"
 
 #define TITLE_START "leat bookmarks of "
 #define DIGITS      (2 * sizeof(struct leat_bookmark))
@@ -25,11 +27,16 @@ static int fail_file(const struct tail_bookmarks *bookmarks, const char *verb)
                     bookmarks->common->name, verb, bookmarks->path, strerror(errno));
 }
 
+static int fail_because(const struct tail_bookmarks *bookmarks, const char *problem)
+{
+    return cli_fail(CLI_FAILED, LEAT_EINVAL, "%s: %s %s", bookmarks->common->name, bookmarks->path,
+                    problem);
+}
+
 static int fail_contents(const struct tail_bookmarks *bookmarks)
 {
-    return cli_fail(CLI_FAILED, LEAT_EINVAL,
-                    "%s: %s is not a bookmark file, or is damaged: give --bookmark another file",
-                    bookmarks->common->name, bookmarks->path);
+    return fail_because(bookmarks, "is not a bookmark file, or is damaged: put it back from a "
+                                   "copy, or give --bookmark a new name to begin at --from");
 }
 
 /* ---- loading ---- */
@@ -56,18 +63,27 @@ static int title_make(const struct cli_tail_topic *options, struct tail_bookmark
     return rc == LEAT_OK ? CLI_OK : cli_fail_look(common, rc);
 }
 
+/* The next line that is not blank, without what an editor adds to it. */
 static bool line_read(FILE *file, char *line, int bytes)
 {
-    if (!fgets(line, bytes, file))
-        return false;
-    line[strcspn(line, "\r\n")] = 0;
-    return true;
+    size_t length = 0;
+    while (length == 0 && fgets(line, bytes, file)) {
+        length = strlen(line);
+        const char *text = leat_line_text(line, &length);
+        while (length > 0 && isspace((unsigned char)text[length - 1]))
+            length--;
+        for (; length > 0 && isblank((unsigned char)text[0]); length--)
+            text++;
+        memmove(line, text, length);
+        line[length] = 0;
+    }
+    return length > 0;
 }
 
 static bool bookmark_parse(const char *line, struct leat_bookmark *ret_bookmark)
 {
     uint8_t bytes[sizeof(*ret_bookmark)];
-    if (strlen(line) != DIGITS || strspn(line, "0123456789abcdef") != DIGITS)
+    if (strlen(line) != DIGITS || strspn(line, "0123456789abcdefABCDEF") != DIGITS)
         return false;
     for (size_t i = 0; i < sizeof(bytes); i++)
         bytes[i] = (uint8_t)strtoul((const char[]){line[2 * i], line[2 * i + 1], 0}, NULL, 16);
@@ -84,16 +100,37 @@ static int file_parse_bytes(FILE *file, uint32_t most, struct tail_bookmarks *bo
     bookmarks->count = (uint32_t)(bytes / sizeof(*bookmarks->all));
     if (ferror(file))
         return fail_file(bookmarks, "read");
-    return is_whole ? CLI_OK : fail_contents(bookmarks);
+    return is_whole && bytes > 0 ? CLI_OK : fail_contents(bookmarks);
+}
+
+/* It has no title. A library's bookmark may look like text that has a problem. */
+static int file_parse_other(FILE *file, uint32_t most, struct tail_bookmarks *bookmarks)
+{
+    char head[sizeof(bookmarks->title)];
+    rewind(file);
+    size_t bytes = fread(head, 1, sizeof(head) - 1, file);
+    head[bytes] = 0;
+    const char *text = head + (leat_has_bom(head, bytes) ? LEAT_BOM_BYTES : 0);
+    if (ferror(file))
+        return fail_file(bookmarks, "read");
+    if (text + strspn(text, " \t\r\n") == head + bytes)
+        return fail_because(bookmarks,
+                            "is empty, so the place is lost: put it back from a copy, or "
+                            "delete it to begin at --from");
+    if (leat_is_utf16(head, bytes) && memmem(head, bytes, "l\0e\0a\0t", 7))
+        return fail_because(bookmarks, LEAT_UTF16_ADVICE);
+    return file_parse_bytes(file, most, bookmarks);
 }
 
 static int file_parse(FILE *file, uint32_t most, struct tail_bookmarks *bookmarks)
 {
     char line[sizeof(bookmarks->title) + 2];
-    if (!line_read(file, line, sizeof(line)))
-        return ferror(file) ? fail_file(bookmarks, "read") : CLI_OK;
-    if (strncmp(line, TITLE_START, strlen(TITLE_START)) != 0)
-        return file_parse_bytes(file, most, bookmarks);
+    if (!line_read(file, line, sizeof(line)) ||
+        strncmp(line, TITLE_START, strlen(TITLE_START)) != 0)
+        return file_parse_other(file, most, bookmarks);
+    const char *problem = leat_line_problem(line, strlen(line), true, false);
+    if (problem)
+        return fail_because(bookmarks, problem);
     if (strcmp(line, bookmarks->title) != 0)
         return cli_fail(CLI_FAILED, LEAT_EINVAL,
                         "%s: %s has the bookmarks of %s, not of %s: give --bookmark another file",
@@ -173,7 +210,7 @@ int tail_bookmarks_store(struct tail_bookmarks *bookmarks, struct leat_reader *r
                          struct leat_topic_reader *topic_reader, bool is_last)
 {
     static struct leat_bookmark taken[LEAT_TOPIC_PARTITIONS_MAX];
-    if (!bookmarks->path)
+    if (!bookmarks->path || bookmarks->is_ahead)
         return CLI_OK;
     uint64_t now_ns = leat_now_ns(CLOCK_MONOTONIC);
     if (!is_last && bookmarks->looked_ns != 0 && now_ns - bookmarks->looked_ns < CLI_SECOND_NS)

@@ -17,8 +17,9 @@ struct tail_bookmarks {
     const struct cli_common *common;
     const char *path; /* NULL: the option was not given */
     char title[LEAT_LONG_NAME_BYTES + 32];
-    uint32_t count; /* that the file has; 0: it is missing or empty */
+    uint32_t count; /* that the file has; 0: it is missing */
     uint64_t looked_ns;
+    bool is_ahead; /* the reader has given a record that was not printed: nothing more is stored */
     struct leat_bookmark all[LEAT_TOPIC_PARTITIONS_MAX];
 };
 

@@ -398,8 +398,11 @@ static int read_one(struct tail *tail, bool *ret_is_done)
     if (rc == LEAT_OK && tail->has_ends && is_past_end(tail, partition, &record))
         return CLI_OK;
     if (rc == LEAT_OK) {
-        cli_put_record(&tail->options->output, reader_of(tail, partition), &record,
-                       tail->options->topic ? partition : CLI_NO_PARTITION);
+        tail->bookmarks.is_ahead =
+            !cli_put_record(&tail->options->output, reader_of(tail, partition), &record,
+                            tail->options->topic ? partition : CLI_NO_PARTITION);
+        if (tail->bookmarks.is_ahead)
+            return CLI_FAILED;
         tail->printed++;
         return commit_if_due(tail);
     }

@@ -126,8 +126,12 @@ static int input_call(const struct calling *calling)
             command[length++] = (char)byte;
         if (ferror(stdin))
             return cli_fail(CLI_FAILED, LEAT_EIO, "%s: cannot read stdin", calling->common.name);
-        if (!is_raw && is_first && leat_is_utf16(command, length))
-            cli_warn(&calling->common, "stdin " LEAT_UTF16_ADVICE); /* a service may want it */
+        if (!is_raw && byte == '\n' && length < sizeof(command))
+            command[length++] = '\n';
+        const char *problem = is_raw ? NULL : leat_line_problem(command, length, is_first, true);
+        if (problem)
+            return cli_fail(CLI_FAILED, LEAT_EINVAL, "%s: stdin %s, or send its bytes with --raw",
+                            calling->common.name, problem);
         const char *text = is_raw ? command : leat_line_text(command, &length);
         if (is_raw || length > 0 || byte != EOF)
             exit_code = call(calling, (struct span){text, length});

@@ -146,12 +146,20 @@ struct cli_output {
     enum cli_form form;
     const char *key_separator; /* NULL: only JSON shows keys */
     const char *null_mark;     /* printed for a null value; NULL: nothing */
+    bool keeps_all;            /* an export: a record that the form cannot show whole is refused */
 };
 
 #define CLI_NO_PARTITION UINT32_MAX
 
-/* Prints the record that `reader` gave last. */
-void cli_put_record(const struct cli_output *output, const struct leat_reader *reader,
+#define CLI_VALUES_HELP                                                                            \
+    "  --values-only    let an export leave out keys, headers, nulls and producers' times\n"
+
+/* Prints a record, whose value is that of `message`. False: it is refused, after a line on stderr.
+ */
+bool cli_put_message(const struct cli_output *output, const struct leat_record *record,
+                     const struct leat_envelope *message, uint32_t partition);
+/* The same for the record that `reader` gave last. */
+bool cli_put_record(const struct cli_output *output, const struct leat_reader *reader,
                     const struct leat_record *record, uint32_t partition);
 
 /* ---- tail_topic.c ---- */
