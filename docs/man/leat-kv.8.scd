@@ -73,7 +73,8 @@ After the last user is removed, nobody can log in until *user add* or *user allo
 	The default is 1024.
 
 *--timeout-ms* _MILLISECONDS_
-	How long a request waits for the cluster. The default is 10000.
+	How long a request waits for the cluster. The default is 10000, and 2500 for a write. Keep it below
+	the time after which your clients send a command again.
 
 *--log-limit* _BYTES_
 	The size limit of each log that the gateway creates. A user under *quotas.disk* needs one.

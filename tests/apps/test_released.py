@@ -34,6 +34,8 @@ JOBS = {
 CORRECTED: list[tuple[str, str, str, str]] = [
     ("a new login has no rights", "test_gateway.py", '"add", "default", ',
      '"add", "default", "--uid", str(os.geteuid()), '),
+    ("a new login has no rights", "kafka/test_logins.py", '*["--uid", str(7000 + number)] * (number > 0), ',
+     '"--uid", str(7000 + number if number else 0), '),
     *(("leat-kv evicts only by a chosen policy", *row) for row in (
         ("test_gateway.py", '"oldest-write"', '"noeviction"'),
         ("test_kv.py", "expiry, eviction:", "expiry:"),

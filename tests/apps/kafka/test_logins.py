@@ -25,7 +25,7 @@ def login(port: int, user: str) -> Connection:
 def users(brokers: Brokers, *names: str) -> list[Connection]:
     """The first is an operator. The others have the uids from 7001 on."""
     for number, user in enumerate(names):
-        brokers.gateways[0].user("add", user, *["--uid", str(7000 + number)] * (number > 0), password="secret")
+        brokers.gateways[0].user("add", user, "--uid", str(7000 + number if number else 0), password="secret")
     return [login(brokers.ports[0], user) for user in names]
 
 
