@@ -85,6 +85,8 @@ static void machine_failed(void *context, void *user, int error)
     (void)context;
     if (user != &budget_append)
         batch_failed(user, error);
+    else if (error == LEAT_EDEADLINE || error == LEAT_ENOLEADER)
+        on_caught_up(NULL, LEAT_EDEADLINE);
     else if (error != LEAT_ECLOSED)
         gateway_fail("cannot set --max-memory: %s", leat_error_text(error));
 }
@@ -172,6 +174,8 @@ static int kv_start(void)
     sentinel_start(entry->created_ns);
     struct leat_service_options options = gateway_service_options(kv.log);
     options.machine = &machine;
+    kv.write_ms = gateway_timeout_ms(WRITE_MS);
+    options.append_timeout_ns = kv.write_ms * 1000000;
     struct store *store = store_new();
     if (store)
         store_adopt(store);
@@ -187,7 +191,6 @@ static int kv_start(void)
     leat_service_info(kv.service, &info);
     kv.command_bytes = info.command_bytes;
     kv.timeout_ms = options.timeout_ns / 1000000;
-    kv.write_ms = gateway_timeout_ms(WRITE_MS);
     gateway_probe(kv.service);
     kv.started_ms = uv_now(gateway_loop());
     return LEAT_OK;

@@ -72,6 +72,9 @@ _resume_
 _timeout_ns_
 	The timeout of an append or a read. 0 stands for 10 s.
 
+_append_timeout_ns_
+	Another timeout for appends. 0 stands for _timeout_ns_.
+
 _snapshot_bytes_
 	The least growth of the log between two snapshots. 0 stands for 64 MiB.
 

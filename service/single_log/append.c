@@ -90,7 +90,7 @@ static int record_send(struct leat_service *service, enum record_kind kind, uint
     memcpy(bytes, &head, sizeof(head));
     if (length > 0)
         memcpy((uint8_t *)bytes + sizeof(head), data, length);
-    rc = leat_publish(client, LEAT_ACK_DURABLE, service->options.timeout_ns,
+    rc = leat_publish(client, LEAT_ACK_DURABLE, service->options.append_timeout_ns,
                       service_tag(sequence, kind), NULL);
     if (rc != LEAT_OK)
         leat_claim_abort(client);
@@ -115,7 +115,8 @@ int leat_service_append(struct leat_service *service, const void *data, size_t l
     service->host->busy_ns = service_now_ns();
     struct pending pending = {.user = user,
                               .length = length,
-                              .deadline_ns = service->host->busy_ns + service->options.timeout_ns};
+                              .deadline_ns =
+                                  service->host->busy_ns + service->options.append_timeout_ns};
     if (service->first_unsent == sequence && may_send(service) &&
         record_send(service, RECORD_COMMAND, sequence, data, length) == LEAT_OK) {
         service->first_unsent++;

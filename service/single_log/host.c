@@ -46,7 +46,7 @@ static struct leat_service *service_find(const struct leat_host *host, uint32_t 
 static bool options_are_legal(const struct leat_service_options *options)
 {
     const struct leat_machine *machine = options->machine;
-    for (unsigned i = 0; i < 4; i++) {
+    for (unsigned i = 0; i < sizeof(options->reserved) / sizeof(options->reserved[0]); i++) {
         if (options->reserved[i] != 0)
             return false;
     }
@@ -85,6 +85,8 @@ int leat_service_open(struct leat_host *host, const struct leat_service_options 
     service->options.resume = NULL;
     if (options->timeout_ns == 0)
         service->options.timeout_ns = TIMEOUT_NS;
+    if (options->append_timeout_ns == 0)
+        service->options.append_timeout_ns = service->options.timeout_ns;
     if (options->snapshot_bytes == 0)
         service->options.snapshot_bytes = SNAPSHOT_BYTES;
     service->writer = writer;

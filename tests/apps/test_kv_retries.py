@@ -3,7 +3,7 @@
 """Stock clients repeat a command that gets no reply. So leat-kv answers every write that may take effect."""
 import sys
 
-from gateways import PATIENCE, Gateway, run_gateway_tests, wait_for
+from gateways import PATIENCE, Gateway, check, run_gateway_tests, wait_for
 from cluster import Cluster
 from members import settings
 from resp import Client, agreed_master, code_of, encode, expect
@@ -19,19 +19,23 @@ def stall_a_write(gateway: Gateway, client: Client) -> None:
 
 def a_write_is_answered_before_its_client_gives_up(cluster: Cluster) -> None:
     node = cluster.start()
-    gateway = Gateway(node, "kv", metrics=True)
-    gateway.is_patient = False
+    gateway, fresh = Gateway(node, "kv", metrics=True), Gateway(node, "kv", "--log", "fresh", metrics=True)
+    gateway.is_patient = fresh.is_patient = False
+    held = Client(fresh.start().port)
     client, leaver = Client(gateway.start().port, seconds=8), Client(gateway.port)  # other requests wait 10 s
     wait_for(lambda: client("SET", "n", 0) == "OK", "a write within the default timeout")
     node.pause()
     taken = gateway.metric("commands_total")
     leaver.socket.sendall(encode("GET", "n") + encode("INCRBY", "n", 100))
     wait_for(lambda: gateway.metric("commands_total") > taken, "the gateway to take the read")
-    expect(code_of(client("INCR", "n")), "UNKNOWN")
+    held.send("INCR", "n")  # it waits for the keyspace's upgrade
+    wait_for(lambda: fresh.metric("received_bytes_total") > 0, "the gateway to hold the write")
+    check(code_of(reply := client("INCR", "n")) == "UNKNOWN", reply)
     leaver.close()
     wait_for(lambda: gateway.metric("connections") == 1, "the gateway to drop the rest of the pipeline")
     node.go_on()
     wait_for(lambda: Client(gateway.port)("GET", "n") == "1", "the one increment")
+    expect([code_of(held.read()), held("GET", "n")], ["TRYAGAIN", None])
 
 
 def a_stopping_gateway_answers_its_writes(cluster: Cluster) -> None:

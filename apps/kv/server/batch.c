@@ -14,7 +14,8 @@
 
 #define BATCH_BYTES   (256u << 10) /* a single command may be larger */
 #define PARTS_FLYING  4u
-#define FRAMING_BYTES 64u /* of a PART or a USED, with the note's history, at most */
+#define PROMPT_MS     250u /* between a write's arrival and its append */
+#define FRAMING_BYTES 64u  /* of a PART or a USED, with the note's history, at most */
 
 static struct batch *first, *last; /* appended, or still open */
 static struct batch *open_batch;
@@ -106,7 +107,9 @@ static bool member_add(struct session *session, enum member_kind kind, const str
         session->logged_bytes += member.bytes;
     }
     if (session && kind == MEMBER_REPLY && session->has_write) {
-        uint64_t by_ms = session->silent_since_ms + kv.write_ms;
+        /* The service's own timeout is better, since it can tell that a record was never sent. */
+        bool has_waited = uv_now(gateway_loop()) > session->silent_since_ms + PROMPT_MS;
+        uint64_t by_ms = has_waited ? session->silent_since_ms + kv.write_ms : UINT64_MAX;
         if (open_batch->answer_by_ms == 0 || by_ms < open_batch->answer_by_ms)
             open_batch->answer_by_ms = by_ms;
     }

@@ -83,6 +83,16 @@ static enum gate roster_await(struct session *session)
     return GATE_WAIT;
 }
 
+/* A write that has used up its time by waiting could only get UNKNOWN. */
+static enum gate gate_open(struct session *session, unsigned needs)
+{
+    if (!(needs & NEEDS_HASTE) || !session_is_quiet(session) || !session_is_overdue(session))
+        return GATE_OPEN;
+    reply_error(session_reply(session),
+                "TRYAGAIN the command had no effect: the cluster did not answer in time");
+    return GATE_REFUSED;
+}
+
 enum gate gate_check(struct session *session, unsigned needs)
 {
     if (needs & NEEDS_ROSTER)
@@ -90,7 +100,7 @@ enum gate gate_check(struct session *session, unsigned needs)
     bool upgrades = (needs & NEEDS_UPGRADE) && !is_upgraded();
     bool needs_barrier = (needs & NEEDS_BARRIER) || upgrades;
     if (!needs_barrier && (gateway_is_healthy() || !(needs & NEEDS_CLUSTER)))
-        return GATE_OPEN;
+        return gate_open(session, needs);
     if (!session_is_quiet(session))
         return GATE_WAIT;
     if (!gateway_is_healthy())
@@ -101,7 +111,7 @@ enum gate gate_check(struct session *session, unsigned needs)
     if (session->sync == SYNC_ASKED || (upgrades && upgrade_step(session)))
         return GATE_WAIT;
     if (!upgrades && session->sync != SYNC_FAILED)
-        return GATE_OPEN;
+        return gate_open(session, needs);
     reply_error(session_reply(session), "TRYAGAIN the command had no effect: %s",
                 upgrades ? "the keyspace's upgrade did not succeed" : "the cluster did not answer");
     return GATE_REFUSED;

@@ -163,9 +163,10 @@ struct batch {
     struct batch *next;
     struct gateway_buffer members;
     uint64_t sent_ms;
-    uint64_t answer_by_ms; /* by the loop's clock; 0: no client waits for a write in it */
-    uint64_t history;      /* that its note names */
-    int error;             /* it has failed */
+    /* By the loop's clock. 0: it has no client's write. UINT64_MAX: at the service's timeout. */
+    uint64_t answer_by_ms;
+    uint64_t history; /* that its note names */
+    int error;        /* it has failed */
     bool is_answered;
 };
 

@@ -277,7 +277,8 @@ size_t requests_input(void *state, const uint8_t *data, size_t length)
     size_t at = 0;
     if (kv.is_stopping)
         return 0;
-    if (session_is_quiet(session) && !session->is_deferred)
+    if ((session_is_quiet(session) && !session->is_deferred) ||
+        gateway_unsent_bytes(session->connection) > 0)
         session->silent_since_ms = uv_now(gateway_loop());
     session->is_deferred = false;
     /* After a local command, the gateway decides whether the connection still takes input. */
@@ -318,7 +319,7 @@ bool requests_are_working(void *state)
 {
     const struct session *session = state;
     if (session->is_deferred && session_is_overdue(session) &&
-        !gateway_is_congested(session->connection))
+        gateway_unsent_bytes(session->connection) == 0)
         return false;
     return session->is_held ? gateway_is_healthy()
                             : !session->is_parked && !session_is_quiet(session);
