@@ -62,7 +62,7 @@ static const struct rule {
     enum value_kind kind;
 } rules[] = {
     {"cleanup.policy", "delete", OF_KIND(VALUE_POLICIES, "delete or compact")},
-    {"retention.ms", "604800000", AT_LEAST(-1)},
+    {"retention.ms", "-1", AT_LEAST(-1)},
     {"retention.bytes", "-1", AT_LEAST(INT64_MIN)},
     {"min.compaction.lag.ms", "900000", AT_LEAST(0)},
     {"delete.retention.ms", "86400000", AT_LEAST(0)},
