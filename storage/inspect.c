@@ -436,6 +436,7 @@ int leat_inspect(const char *directory, unsigned what, leat_inspect_visit *visit
 
 struct digest_walk {
     const struct leat_log_shape *shape;
+    const struct leat_verification *verification;
     struct leat_digest_range range;
     uint64_t records;
     uint32_t crc;
@@ -448,7 +449,8 @@ static void digest_frame(void *context, uint64_t position, const struct leat_fra
     uint64_t extent = leat_frame_extent(walk->shape, position, frame->length_bytes);
     uint64_t begin = max_u64(position, walk->range.begin_pos);
     uint64_t end = min_u64(position + extent, walk->range.end_pos);
-    (void)payload;
+    if (walk->verification->visit)
+        walk->verification->visit(walk->verification->context, position, frame, payload);
     walk->records += leat_frame_records(frame);
     if (begin < end)
         walk->crc =
@@ -456,12 +458,13 @@ static void digest_frame(void *context, uint64_t position, const struct leat_fra
 }
 
 static int digest_log(struct leat_storage *storage, uint32_t index,
+                      const struct leat_verification *verification,
                       const struct leat_digest_range *range, struct leat_digest *ret_digest,
                       char *error, unsigned error_bytes)
 {
     const struct log *log = &storage->logs[index];
     uint64_t commit_d = log->recovery.found.commit_d;
-    struct digest_walk walk = {.shape = &log->shape, .range = *range};
+    struct digest_walk walk = {&log->shape, verification, .range = *range};
     struct leat_recovered recovered = {0};
     *ret_digest = (struct leat_digest){.log_id = log->log_id};
     int rc = inspect_walk(storage, index, digest_frame, &walk, &recovered, error, error_bytes);
@@ -492,7 +495,7 @@ int leat_verify(const char *directory, const struct leat_verification *verificat
             char why[256] = "";
             if (!verification->wants(verification->context, storage->logs[i].log_id, &range))
                 continue;
-            int found = digest_log(storage, i, &range, &digest, why, sizeof(why));
+            int found = digest_log(storage, i, verification, &range, &digest, why, sizeof(why));
             verification->found(verification->context, &digest, found, why);
         }
         leat_storage_close(storage);

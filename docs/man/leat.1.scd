@@ -821,7 +821,7 @@ These commands work on the data directory of a stopped node.
 	value, and the default form also at one that is not one line. *--values-only* lets them go on. If the replica is
 	corrupt, it prints the intact records and exits with 5.
 
-*recover* *--config* _FILE_ *--lost* _IDS_ [_REPORT_...] [*--dry-run* | *--yes*]
+*recover* *--config* _FILE_ *--lost* _IDS_ [_REPORT_...] [*--dry-run* | *--yes*] [*--accept-splits*]
 	Plans the recovery from the loss of a majority, on a surviving node that was stopped cleanly.
 	It prints for each log which copy continues and what may be lost, asks, and stores the plan for
 	the node's next start. _REPORT_ names the other survivors' reports. *--json* prints _plan_,
@@ -829,6 +829,9 @@ These commands work on the data directory of a stopped node.
 	and replicas. _may_split_transactions_ and _may_roll_back_services_ are true unless every log is
 	whole. It exits with 1 if the plan is not confirmed. operations.md has the procedure, which ends
 	with *verify --transactions*. Nodes that are added later need ids above all of _IDS_.
+	It first reads the node's copies, and lists each transaction that the plan splits (_split_). It counts
+	those for which only another survivor could tell (_not_compared_). If there is any of either kind,
+	*--yes* refuses the plan. *--accept-splits* allows it, and omits the reading.
 	With *--dry-run*, each log also has changed_position. From there on, this node's copy has no record,
 	fence, trim or other change by a user.
 

@@ -135,7 +135,7 @@ def recover(rack, rng):
         gateway.kill()
     for node in lost:
         rack.discard(node)
-    recover_all(rack.cluster.nodes, ",".join(str(node.id) for node in lost))
+    recover_all(rack.cluster.nodes, ",".join(str(node.id) for node in lost), "--accept-splits")
     rack.stop_load()
     rack.has_recovered = True
     rack.site.start_gateways()

@@ -129,7 +129,7 @@ def recover(rack, rng):
     lost = sorted(node.id for node in lose(rack.cluster, *(node.id for node in doomed)))
     for node in rack.others():
         node.stop()
-    start_recovered([rack.home, *rack.others()], lost, clients=[client])
+    start_recovered([rack.home, *rack.others()], lost, clients=[client], options=["--accept-splits"])
     until(lambda: len(client.lines_with("to rejoin")) > rejoins and run(client, "log", "ls", code=None).returncode == 0,
           "the client node to rejoin")
     rack.start_programs()

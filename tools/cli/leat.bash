@@ -137,7 +137,7 @@ _leat() {
     'standby follow') options='--config --from --dir --interval --listen --allow --metrics' common='--json --help' ;;
     'standby status') options='--config --dir --wait --timeout' common='--json --help' ;;
     'standby promote') options='--config --main-is-off --from --drill --dir' common='--json --help' ;;
-    recover) options='--config --lost --report --dry-run --yes' common='--json --help' ;;
+    recover) options='--config --lost --report --dry-run --yes --accept-splits' common='--json --help' ;;
     inspect) options='--identity --logs --votes --journal --segments --frames' common='--json --help' ;;
     'replica export') options='--from --length-prefix --values-only' common='--json --help' ;;
     'replica rebuild') common='--json --help' ;;

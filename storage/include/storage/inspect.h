@@ -69,6 +69,7 @@ struct leat_verification {
     bool (*wants)(void *context, uint32_t log_id, struct leat_digest_range *ret_range);
     /* What became of it: 0, LEAT_ECORRUPT (damage: `why` names the position) or another error. */
     void (*found)(void *context, const struct leat_digest *digest, int error, const char *why);
+    leat_frame_visit *visit; /* gets the frames of the log that was wanted last; may be NULL */
 };
 
 /* Waits for nobody: leat_inspect() comes first. Verifies every frame of the logs that a directory

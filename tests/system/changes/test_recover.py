@@ -26,13 +26,13 @@ def reports(nodes):
     return paths
 
 
-def recover_all(survivors, lost):
+def recover_all(survivors, lost, *options):
     """Returns the plan's rows by log name."""
     for node in survivors:
         if node.process:
             node.stop()
     paths = reports(survivors)
-    plans = [json.loads(recover(node, "--lost", lost, *paths, "--yes", "--json")) for node in survivors]
+    plans = [json.loads(recover(node, "--lost", lost, *paths, "--yes", "--json", *options)) for node in survivors]
     check(all(plan == plans[0] and plan["stored"] for plan in plans), f"one plan: {plans}")
     for node in survivors:
         node.start()
@@ -98,17 +98,39 @@ def split_transaction(cluster: Cluster) -> None:
     debits = create(one, "debits", on=[2])
     create(one, "credits", on=[1])
     until(lambda: not one.state(debits), "the unused copy to be deleted")
+    run(three, "txn", data=b"default\twhole\ncredits\twhole\n")
+    check(b"whole" in records(one, "default"), "the survivor's copy")
     run(three, "txn", data=b"debits\t-5\ncredits\t+5\n")
     check(b"+5" in records(one, "credits"), "the survivor's part")
     lose(cluster, two.id, three.id)
     one.stop()
     plan = json.loads(recover(one, "--lost", "2,3", "--dry-run", "--json"))
     check(plan.get("may_split_transactions") and plan.get("may_roll_back_services"), f"{plan}")
-    said = recover(one, "--lost", "2,3", "--yes")
+    check([[(part["name"], part["decision"]) for part in split["logs"]] for split in plan["split"]] ==
+          [[("debits", "missing"), ("credits", "committed")]], f"{plan}")
+    said = recover(one, "--lost", "2,3", "--yes", code=1)
+    check("(debits): missing, 1 record" in said and "splits 1 transaction," in said, said)
+    check(not os.path.exists(os.path.join(one.data, "recovery.new")), "a refused plan is stored")
+    said = recover(one, "--lost", "2,3", "--yes", "--accept-splits")
     check(all(part in said for part in ("may be split", "may roll back", "leat verify --transactions")), said)
     one.start()
     healthy(one)
     check(b"1 split" in run(one, "verify", "--transactions", code=5).stdout, "the last step finds it")
+
+
+def split_between_survivors(cluster: Cluster) -> None:
+    """Only node 2's copy could tell node 1 whether the transaction is whole."""
+    cluster.start()
+    one, two, three = cluster.nodes[:3]
+    logs = create(one, "a", on=[1, 3, 4]), create(one, "b", on=[2, 3, 4])
+    until(lambda: not one.state(logs[1]), "the unused copy to be deleted")
+    two.stop()
+    run(three, "txn", data=b"a\tx\nb\ty\n")
+    check(records(one, "a"), "the survivor's part")
+    lose(cluster, 3, 4, 5)
+    one.stop()
+    said = recover(one, "--lost", "3,4,5", *reports([one, two]), "--yes", code=1)
+    check("may split 1 with a part on another survivor" in said, said)
 
 
 def two_of_five_survive(cluster):
@@ -188,6 +210,7 @@ def survivors_need_one_plan(cluster):
 TESTS = [
     ("one of three nodes survives, and the cluster grows again", one_of_three_survives, settings()),
     ("the plan warns of a split transaction", split_transaction, settings()),
+    ("a plan that may split a transaction is refused", split_between_survivors, settings(5)),
     ("two of five nodes survive", two_of_five_survive, settings(5, mirror_idle="3s", mirrors="full")),
     ("lost nodes that return stay out", lost_nodes_stay_out, settings()),
     ("survivors refuse each other until they have one plan", survivors_need_one_plan, settings(5, workers=2)),

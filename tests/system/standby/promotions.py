@@ -94,10 +94,12 @@ def found(cluster: Cluster) -> Main:
     return Main(cluster, cluster.dir)
 
 
-def start_recovered(nodes: Sequence[Node], lost: Iterable[int], clients: Sequence[Node] = ()) -> dict[str, Any]:
+def start_recovered(nodes: Sequence[Node], lost: Iterable[int], clients: Sequence[Node] = (),
+                    options: Sequence[str] = ()) -> dict[str, Any]:
     """Returns the plan's rows by log name. Health has to wait for the services and keepers."""
     paths = reports(nodes)
-    plans = [json.loads(recover(node, "--lost", ",".join(map(str, lost)), *paths, "--yes", "--json")) for node in nodes]
+    plans = [json.loads(recover(node, "--lost", ",".join(map(str, lost)), *paths, "--yes", "--json", *options))
+             for node in nodes]
     check(all(plan == plans[0] and plan["stored"] for plan in plans), f"one plan: {plans}")
     for node in nodes:
         node.start()

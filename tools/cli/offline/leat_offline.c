@@ -339,7 +339,7 @@ static void verify_found(void *context, const struct leat_digest *digest, int er
 
 static void verify_directories(struct verify *verify, char **directories, int count)
 {
-    const struct leat_verification verification = {verify, verify_wants, verify_found};
+    const struct leat_verification verification = {verify, verify_wants, verify_found, NULL};
     for (int i = 0; i < count; i++) {
         char error[512] = "";
         verify->directory = directories[i];

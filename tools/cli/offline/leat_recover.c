@@ -8,13 +8,17 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "common/leat_cli.h"
 #include "node/audit.h"
 #include "node/node.h"
+#include "storage/adopt.h"
+#include "txn/txn_splits.h"
 
 static const char recover_help[] =
     "usage: leat recover --config FILE --lost IDS [REPORT...] [--dry-run | --yes] [--json]\n"
+    "                    [--accept-splits]\n"
     "       leat recover --config FILE --report REPORT\n"
     "\n"
     "Brings a cluster back when logs have lost a majority of their replicas for good. Each log\n"
@@ -31,7 +35,8 @@ static const char recover_help[] =
     "  --lost IDS       the lost nodes, such as 2,3\n"
     "  --report REPORT  write this node's report to a file, and change nothing\n"
     "  --dry-run        print the plan, and change nothing\n"
-    "  --yes            do not ask\n"
+    "  --yes            do not ask; it refuses a plan that can split a transaction\n"
+    "  --accept-splits  allow that, and do not read the logs to find such transactions\n"
     "\n"
     "examples:\n"
     "  leat recover --config node1.yaml --lost 2,3\n"
@@ -45,10 +50,15 @@ static const char risks[] =
     "callers and readers may have acted on their results.";
 
 struct dialogue {
-    bool json, yes, dry_run;
+    const struct leat_config *config;
+    bool json, yes, dry_run, accepts_splits;
     unsigned shown, at_risk;
     uint32_t plan_id;
-    cJSON *logs;
+    cJSON *logs, *splits;
+    struct planned_log *planned; /* LEAT_LOGS_MAX */
+    size_t planned_count;
+    uint64_t unknown_count;
+    char objection[768]; /* why --yes does not confirm the plan; empty: it does */
 };
 
 static void show_json(const struct dialogue *dialogue, const struct leat_recovery_step *step)
@@ -74,6 +84,13 @@ static void show(void *context, const struct leat_recovery_step *step)
 {
     struct dialogue *dialogue = context;
     char voters[LEAT_MEMBERS_MAX * 11 + 1] = "";
+    struct planned_log *planned = &dialogue->planned[dialogue->planned_count++];
+    *planned = (struct planned_log){
+        step->log_id, .copy = step->is_whole                                 ? PLANNED_WHOLE
+                              : step->source_id == 0                         ? PLANNED_EMPTY
+                              : step->source_id == dialogue->config->node_id ? PLANNED_HERE
+                                                                             : PLANNED_ELSEWHERE};
+    snprintf(planned->name, sizeof(planned->name), "%s", step->name);
     dialogue->at_risk += !step->is_whole;
     if (dialogue->json) {
         show_json(dialogue, step);
@@ -95,11 +112,43 @@ static void show(void *context, const struct leat_recovery_step *step)
                step->next_offset, step->source_id);
 }
 
+static bool has_file(const struct leat_config *config, const char *name)
+{
+    char path[LEAT_CONFIG_TEXT_BYTES + 32];
+    snprintf(path, sizeof(path), "%s/%s", config->data_dir, name);
+    return access(path, F_OK) == 0;
+}
+
+/* A standby's cut splits no transaction, so its promotion need not wait for the reading. */
+static void splits_find(struct dialogue *dialogue)
+{
+    const struct leat_config *config = dialogue->config;
+    char error[512] = "";
+    if (dialogue->at_risk == 0 || dialogue->accepts_splits ||
+        (has_file(config, LEAT_PROMOTED_FILE) && !has_file(config, "recovery")))
+        return;
+    int rc = splits_foresee(config->data_dir, dialogue->planned, dialogue->planned_count,
+                            dialogue->splits, &dialogue->unknown_count, error, sizeof(error));
+    int count = cJSON_GetArraySize(dialogue->splits);
+    if (rc != LEAT_OK)
+        snprintf(dialogue->objection, sizeof(dialogue->objection),
+                 "cannot tell whether the plan splits a transaction: %s", error);
+    else if (count > 0 || dialogue->unknown_count > 0)
+        snprintf(dialogue->objection, sizeof(dialogue->objection),
+                 "the plan splits %d transaction%s, and may split %" PRIu64
+                 " with a part on another survivor",
+                 count, count == 1 ? "" : "s", dialogue->unknown_count);
+    for (const cJSON *split = dialogue->splits->child; split && !dialogue->json;
+         split = split->next)
+        split_print(split, "");
+}
+
 static bool confirm(void *context, uint32_t plan_id)
 {
     struct dialogue *dialogue = context;
     char answer[16] = "";
     dialogue->plan_id = plan_id;
+    splits_find(dialogue);
     if (!dialogue->json) {
         printf("\nThis is plan %08" PRIx32 ". Every survivor must show the same number.\n",
                plan_id);
@@ -107,8 +156,10 @@ static bool confirm(void *context, uint32_t plan_id)
                  ? risks
                  : "Every log has a quorum: 'leat node remove' does this without a stop.");
     }
+    if (!dialogue->json && !dialogue->yes && dialogue->objection[0])
+        printf("Warning: %s.\n", dialogue->objection);
     if (dialogue->dry_run || dialogue->yes)
-        return !dialogue->dry_run;
+        return !dialogue->dry_run && !dialogue->objection[0];
     printf("The lost nodes must stay off. Type yes to recover: ");
     fflush(stdout);
     if (!fgets(answer, sizeof(answer), stdin))
@@ -150,7 +201,8 @@ static int recover_fail(int rc, const char *error)
 static int recover_store(const struct cli_common *common, const struct leat_config *config,
                          const char *lost_text, struct dialogue *dialogue)
 {
-    char error[512] = "";
+    static struct planned_log planned[LEAT_LOGS_MAX];
+    char error[1024] = "";
     uint32_t lost[LEAT_NODES_MAX];
     const struct leat_recovery recovery = {.lost = lost,
                                            .lost_count = read_ids(lost_text, lost),
@@ -164,7 +216,16 @@ static int recover_store(const struct cli_common *common, const struct leat_conf
     cJSON *root = cJSON_CreateObject();
     dialogue->json = common->json;
     dialogue->logs = cJSON_AddArrayToObject(root, "logs");
+    dialogue->splits = cJSON_AddArrayToObject(root, "split");
+    dialogue->config = config;
+    dialogue->planned = planned;
     int rc = leat_node_recover(config, &recovery, error, sizeof(error));
+    if (rc == LEAT_EAGAIN && dialogue->yes && dialogue->objection[0])
+        snprintf(error, sizeof(error),
+                 "%s: nothing was changed; see the list with --dry-run, and add --accept-splits to "
+                 "recover anyway",
+                 dialogue->objection);
+    cli_add_number(root, "not_compared", dialogue->unknown_count);
     bool is_done = rc == LEAT_OK || (dialogue->dry_run && dialogue->plan_id != 0);
     cli_add_number(root, "plan", dialogue->plan_id);
     cJSON_AddBoolToObject(root, "stored", rc == LEAT_OK);
@@ -194,6 +255,7 @@ int cli_recover(int count, char **arguments)
         {"report", CLI_TEXT, &report, NULL},
         {"dry-run", CLI_FLAG, &dialogue.dry_run, NULL},
         {"yes", CLI_FLAG, &dialogue.yes, NULL},
+        {"accept-splits", CLI_FLAG, &dialogue.accepts_splits, NULL},
     };
     int exit_code =
         cli_read(&common, options, sizeof(options) / sizeof(options[0]), count, arguments);
@@ -210,7 +272,8 @@ int cli_recover(int count, char **arguments)
         return cli_fail(CLI_USAGE, LEAT_ECONFIG, "%s", text);
     if (lost) {
         exit_code = recover_store(&common, &config, lost, &dialogue);
-        snprintf(text, sizeof(text), "--lost %.400s", lost);
+        snprintf(text, sizeof(text), "--lost %.400s%s", lost,
+                 dialogue.accepts_splits ? " --accept-splits" : "");
         if (!dialogue.dry_run && !leat_audit_command(&config, "recover", text, exit_code))
             cli_warn(&common, "log.audit: cannot write to %s", config.audit_file);
         return exit_code;

@@ -104,6 +104,11 @@ void decisions_take(struct decisions *decisions, uint32_t log_id, bool is_due,
 {
     enum part_decision decision = decision_of(frame, payload);
     /* Both payloads begin with the name. */
+    bool forgets = leat_frame_type(frame) == LEAT_FRAME_DECIDE &&
+                   ((const struct leat_decide_payload *)payload)->verdict == LEAT_VERDICT_FORGET;
+    struct decided_txn **forgotten = forgets ? tfind(payload, &decisions->open, txn_compare) : NULL;
+    if (forgotten)
+        (*forgotten)->is_forgotten = true;
     struct decided_txn *txn = decision != PART_UNSEEN ? txn_of(decisions, payload) : NULL;
     if (txn && leat_frame_type(frame) == LEAT_FRAME_PREPARE)
         participants_take(decisions, txn, payload);

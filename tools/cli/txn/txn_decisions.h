@@ -24,8 +24,9 @@ struct decided_txn {
     struct leat_txn_name name;
     uint64_t time_ns;
     uint8_t count;
-    bool is_whole; /* `parts` lists every participant, because a PREPARE frame was read */
-    bool is_due;   /* a log had committed it before the ends of all logs were taken */
+    bool is_whole;     /* `parts` lists every participant, because a PREPARE frame was read */
+    bool is_due;       /* a log had committed it before the ends of all logs were taken */
+    bool is_forgotten; /* by a log, which then answers "absent" (TX4) */
     struct decided_part *parts;
 };
 

@@ -17,7 +17,7 @@
 #include "dataplane/clock.h"
 #include "common/leat_cli.h"
 #include "leat/owner.h"
-#include "txn/txn_decisions.h"
+#include "txn/txn_splits.h"
 
 #define POLL_NS 1000000u
 
@@ -164,30 +164,12 @@ static bool is_missing(const struct check *check, const struct decided_txn *txn,
     return part->decision == PART_UNSEEN && txn->is_due && log && log->begin_pos <= part->began_pos;
 }
 
-static void split_add(struct check *check, const struct decided_txn *txn)
+static const char *part_view(void *context, const struct decided_txn *txn,
+                             const struct decided_part *part, bool *ret_is_missing)
 {
-    static const char *const decisions[] = {"unknown", "prepared", "refused", "committed",
-                                            "aborted"};
-    char client[LEAT_UUID_TEXT_BYTES], id[64];
-    leat_uuid_format(&txn->name.client, client);
-    (void)snprintf(id, sizeof(id), "%s/%" PRIu64, client, txn->name.number);
-    cJSON *split = cJSON_CreateObject();
-    cJSON_AddItemToArray(check->splits, split);
-    cJSON_AddStringToObject(split, "id", id);
-    cli_add_number(split, "time_ns", txn->time_ns);
-    cJSON *parts = cJSON_AddArrayToObject(split, "logs");
-    for (const struct decided_part *part = txn->parts; part < txn->parts + txn->count; part++) {
-        const struct checked_log *log = log_find(check, part->log_id);
-        cJSON *one = cJSON_CreateObject();
-        cJSON_AddItemToArray(parts, one);
-        cli_add_number(one, "log", part->log_id);
-        cJSON_AddStringToObject(one, "name", log ? log->entry->name : "");
-        cJSON_AddStringToObject(
-            one, "decision", is_missing(check, txn, part) ? "missing" : decisions[part->decision]);
-        cli_add_number(one, "records", part->record_count);
-        if (part->decision == PART_COMMITTED)
-            cli_add_number(one, "first_offset", part->first_offset);
-    }
+    const struct checked_log *log = log_find(context, part->log_id);
+    *ret_is_missing = is_missing(context, txn, part);
+    return log ? log->entry->name : "";
 }
 
 static void txn_judge(void *context, const struct decided_txn *txn)
@@ -200,31 +182,11 @@ static void txn_judge(void *context, const struct decided_txn *txn)
         lacking += is_missing(check, txn, &txn->parts[i]);
     /* Only a log that has voted yes aborts, and all yes votes are a commit. */
     if ((committed > 0 && lacking > 0) || (txn->is_whole && aborted == txn->count))
-        split_add(check, txn);
+        cJSON_AddItemToArray(check->splits, split_describe(txn, part_view, check));
     else if (txn->is_due)
         check->incomparable++;
     else
         check->decisions.agreed += committed == 0 && lacking > 0;
-}
-
-static void split_print(const cJSON *split)
-{
-    char date[32];
-    const cJSON *part;
-    printf("transaction %s of %s is split:\n", cli_json_string(split, "id"),
-           cli_date_text(cli_json_number(split, "time_ns"), date));
-    cJSON_ArrayForEach(part, cJSON_GetObjectItemCaseSensitive(split, "logs"))
-    {
-        uint64_t records = cli_json_number(part, "records");
-        printf("  log %" PRIu64 " (%s): %s, %" PRIu64 " record%s", cli_json_number(part, "log"),
-               cli_json_string(part, "name")[0] ? cli_json_string(part, "name") : "deleted",
-               cli_json_string(part, "decision"), records, records == 1 ? "" : "s");
-        if (cJSON_HasObjectItem(part, "first_offset") && records > 0)
-            printf(" from offset %" PRIu64, cli_json_number(part, "first_offset"));
-        if (strcmp(cli_json_string(part, "decision"), "missing") == 0)
-            printf(" (if leat restore has run since, the log may have them as plain records)");
-        putchar('\n');
-    }
 }
 
 static int check_report(struct check *check)
@@ -246,7 +208,8 @@ static int check_report(struct check *check)
     }
     cJSON_ArrayForEach(split, check->splits)
     {
-        split_print(split);
+        split_print(split,
+                    " (if leat restore has run since, the log may have them as plain records)");
     }
     printf("transactions: %d split, %" PRIu64 " decided alike in all logs", splits,
            check->decisions.agreed);
