@@ -54,7 +54,7 @@ leat = executable('leat', 'cli/leat.c', standby_sources, standby_promote_sources
   'cli/backup/backup_manifest.c', 'cli/backup/backup_marks.c', 'cli/backup/backup_plan.c',
   'cli/backup/backup_report.c', 'cli/backup/backup_select.c', 'cli/backup/backup_usable.c',
   'cli/backup/leat_backup.c', 'cli/backup/leat_restore.c', 'cli/backup/restore_consumers.c',
-  'cli/backup/restore_records.c', 'cli/backup/restore_target.c', 'cli/backup/restore_txn.c',
+  'cli/backup/restore_namesake.c', 'cli/backup/restore_records.c', 'cli/backup/restore_target.c', 'cli/backup/restore_txn.c',
   'cli/backup/backup_choose.c', 'cli/backup/backup_cut.c', 'cli/backup/backup_decisions.c',
   'cli/backup/backup_pending.c', 'cli/backup/backup_earlier.c',
   'cli/backup/restore_markers.c', 'cli/backup/restore_retention.c', 'cli/backup/restore_verdicts.c',

@@ -9,8 +9,8 @@ from pathlib import Path
 from brokers import EARLIEST, PATIENCE, Brokers, Partition, Producer, check, equal, leat, nodes, one, only
 from cluster import Cluster
 from gateways import run_gateway_tests
-from members import run, until
-from test_protocol import Member
+from members import ask, run, until
+from test_protocol import Member, setting
 
 LEASE_MS = int(1000 * PATIENCE)
 
@@ -130,6 +130,28 @@ def kf21_kf22_a_topic_is_restored_while_the_gateway_runs(scene: Scene, topic: st
     check(oldest < epoch < last <= epoch_of(brokers, topic), "an epoch has gone back")
 
 
+def kf22_a_restore_replaces_the_topic_that_a_client_has_created_again(cluster: Cluster) -> None:
+    """A consumer's Metadata request creates it, with one partition and no retention."""
+    scene = Scene(cluster)
+    brokers, node = scene.brokers, scene.node
+    for partitions in 1, 3:
+        (partition := brokers.topic(partitions, max_message_bytes=5000)).append(*[b"record"] * 30)
+        scene.commit(topic := partition.topic, billing=10)
+        backup = scene.backup(topic)
+        scene.delete(topic)
+        brokers("metadata", topics=[topic], may_create=True)
+        equal(ask(node, "log", "info", f"{topic}.0")["retention_ns"], 0)
+        brokers.leader(topic).append(b"acknowledged")
+        check(b"stop its Kafka producers" in run(node, "restore", backup, "--topic", topic, code=1).stderr, "the advice")
+        equal(brokers.leader(topic).append(b"more"), 1)
+        scene.delete(topic)
+        brokers("metadata", topics=[topic], may_create=True)
+        scene.commit(topic, billing=0)
+        run(node, "restore", backup, "--topic", topic)
+        until(lambda: scene.offsets(topic, "billing") == [10], "the group's offset")
+        equal((len(brokers.leader(topic).values()), setting(brokers, topic, "max.message.bytes").value), (30, "5000"))
+
+
 def hi7_without_a_fork_the_times_tell(cluster: Cluster) -> None:
     scene = Scene(cluster)
     partition = scene.brokers.leader(kept := scene.topic(28))
@@ -195,5 +217,6 @@ def kf17_a_refused_member_cannot_commit_without_a_generation(cluster: Cluster) -
 
 if __name__ == "__main__":
     TESTS: list[Callable[[Cluster], None]] = [hi7_groups_go_back_to_the_fork, hi7_without_a_fork_the_times_tell,
+                                              kf22_a_restore_replaces_the_topic_that_a_client_has_created_again,
                                               kf17_a_refused_member_cannot_commit_without_a_generation]
     sys.exit(run_gateway_tests([(test.__name__.replace("_", " "), test, nodes(1)) for test in TESTS]))

@@ -14,12 +14,14 @@
 
 #include "leat/admin.h"
 #include "log/leat_tier.h"
-#include "backup/backup.h"
+#include "backup/restore_namesake.h"
 #include "client/history.h"
 #include "base/compare.h"
 #include "base/layout/small_arenas.h"
 #include "client/grants.h"
 #include "common/leat_view.h"
+
+#define CREATE_TRIES 8u /* against clients that create a namesake */
 
 static const char help[] =
     "usage: leat restore DEST [--log LOG]... [--topic TOPIC]... [--database NAME]...\n"
@@ -146,6 +148,8 @@ static int restore_prepare(struct restore *restore)
     for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++)
         exit_code = log_shape(restore, &backup->logs[i]);
     if (exit_code == CLI_OK)
+        exit_code = restore_overlook_namesakes(backup, restore->target.catalogue);
+    if (exit_code == CLI_OK)
         exit_code = restore_keep_whole(backup, restore->has_until ? &restore->until_ns : NULL);
     if (exit_code == CLI_OK)
         exit_code = restore_end_transactions(backup, restore->target.catalogue,
@@ -263,12 +267,18 @@ static int log_create(struct restore *restore, struct backup_log *log)
     settings.retention_ns = LEAT_RETENTION_RESTORING;
     memset(settings.grants, 0, sizeof(settings.grants));
     const struct leat_topic_request labelled = log_request(restore, log);
-    int rc =
-        restore->feature_level >= LEAT_FEATURE_LEVEL_TOPICS
-            ? client_log_create_labelled(common->socket, &settings, log->is_sparse != 0, &labelled,
-                                         BACKUP_PATIENCE_NS, &log->restored_id, why, sizeof(why))
-            : leat_restore_create(common->socket, &settings, labelled.replicas, BACKUP_PATIENCE_NS,
-                                  &log->restored_id, why, sizeof(why));
+    int rc = LEAT_EEXISTS;
+    for (unsigned i = 0; i < CREATE_TRIES && rc == LEAT_EEXISTS; i++) {
+        int exit_code = restore_delete_namesake(&restore->backup, log);
+        if (exit_code != CLI_OK)
+            return exit_code;
+        rc = restore->feature_level >= LEAT_FEATURE_LEVEL_TOPICS
+                 ? client_log_create_labelled(common->socket, &settings, log->is_sparse != 0,
+                                              &labelled, BACKUP_PATIENCE_NS, &log->restored_id, why,
+                                              sizeof(why))
+                 : leat_restore_create(common->socket, &settings, labelled.replicas,
+                                       BACKUP_PATIENCE_NS, &log->restored_id, why, sizeof(why));
+    }
     if (rc != LEAT_OK)
         return fail_change(log, rc, why);
     if (log->restored_id != log->entry.log)

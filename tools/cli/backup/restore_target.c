@@ -262,7 +262,8 @@ static bool has_partition(const struct backup *backup, const struct backup_log *
 }
 
 /* A topic that was not asked for by name may have been incomplete in the cluster too. */
-static int topic_check(const struct backup *backup, const struct backup_log *marker)
+static int topic_check(const struct backup *backup, const struct restore_target *target,
+                       const struct backup_log *marker)
 {
     struct leat_topic_entry found;
     char topic[LEAT_LOG_NAME_BYTES];
@@ -271,7 +272,9 @@ static int topic_check(const struct backup *backup, const struct backup_log *mar
                        : LEAT_ENOTFOUND;
     if (rc != LEAT_OK && rc != LEAT_ENOTFOUND)
         return cli_fail_look(backup->common, rc);
-    if (rc == LEAT_OK && found.partitions != count &&
+    bool stays =
+        rc == LEAT_OK && client_catalogue_row(target->catalogue, found.settings.log) != LEAT_NO_ROW;
+    if (stays && found.partitions != count &&
         (marker->restored_id == 0 || found.partitions < count))
         return cli_fail(CLI_FAILED, LEAT_EEXISTS,
                         "restore: topic '%s' has %" PRIu32 " partitions, and that of the backup "
@@ -306,7 +309,7 @@ int restore_survey(struct backup *backup, const struct restore_target *target)
     }
     for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++) {
         if (backup->logs[i].selected)
-            exit_code = topic_check(backup, &backup->logs[i]);
+            exit_code = topic_check(backup, target, &backup->logs[i]);
     }
     return exit_code == CLI_OK ? restore_check_consumers(backup) : exit_code;
 }
