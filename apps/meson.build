@@ -12,9 +12,9 @@ gateway_deps = [gateway_core_dep, service_dep, uv_dep, dependency('libssl'), yam
   libcjson_dep]
 gateway_dep = declare_dependency(include_directories: inc_gateway, compile_args: version_args,
   link_with: static_library('gateway', 'gateway/connection.c', 'gateway/health.c',
-    'gateway/login.c', 'gateway/logs.c', 'gateway/main.c',
+    'gateway/audit.c', 'gateway/login.c', 'gateway/logs.c', 'gateway/main.c',
     'gateway/metrics.c', 'gateway/options.c', 'gateway/peer.c', 'gateway/process.c', 'gateway/tls.c',
-    'gateway/user_command.c', 'gateway/users.c',
+    'gateway/refusals.c', 'gateway/user_command.c', 'gateway/users.c',
     c_args: version_args, include_directories: [inc_gateway, inc_base], dependencies: gateway_deps),
   dependencies: gateway_deps)
 

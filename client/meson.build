@@ -13,7 +13,7 @@ client_sources = files(
   'read/expansion.c', 'read/reader_compressed.c',
   'read/reader_wait.c', 'read/scout.c', 'read/txn_read.c', 'read/verdicts.c', 'read/watch.c',
   'bookmark/resume.c', 'bookmark/rules.c', 'bookmark/take.c', 'bookmark/witness.c',
-  'admin/admin.c', 'admin/catalogue.c', 'admin/cluster.c', 'admin/grants.c', 'admin/logs.c',
+  'admin/actor.c', 'admin/admin.c', 'admin/catalogue.c', 'admin/cluster.c', 'admin/grants.c', 'admin/logs.c',
   'topic/consumer.c', 'topic/consumer_history.c', 'topic/consumer_stored.c', 'topic/image_read.c', 'topic/outputs.c',
   'topic/topic.c', 'topic/topic_admin.c', 'topic/topic_by_logs.c', 'topic/topic_lane.c', 'topic/topic_list.c',
   'topic/topic_names.c', 'topic/topic_offset.c', 'topic/topic_reader.c',

@@ -9,6 +9,7 @@
  *   users.c         the table of users, replayed from a log; user_command.c changes it
  *   login.c         checking passwords; peer.c: who a local peer is, and whom the node admits
  *   logs.c          the copy of the catalogue, and grants
+ *   audit.c         users in the node's audit log; refusals.c sends it the refusals
  *   health.c        probing the cluster
  *   metrics.c       the HTTP endpoint
  *   buffer.c, cursor.c and fiber.c have no I/O, and headers of their own in include/gateway/
@@ -166,6 +167,12 @@ void logs_release(void);
 int logs_ensure(const struct leat_log_entry *settings, struct leat_log_entry *ret_entry);
 bool logs_is_operator(uint32_t uid);
 bool logs_admit(const struct gateway_identity *identity); /* the node would let it attach */
+
+/* refusals.c; only for a gateway that is an operator */
+struct leat_actor;
+void refusals_add(const struct leat_actor *user, const char *action, const char *name);
+void refusals_tick(void);
+void refusals_end(void); /* blocks */
 
 /* health.c */
 void health_start(void);

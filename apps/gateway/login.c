@@ -21,6 +21,7 @@
 
 #include "base/text/line.h"
 #include "gateway_private.h"
+#include "leat/owner.h"
 
 #define HASHING_MAX  2u
 #define REFUSALS_MAX 8u /* of a connection; each attempt renews its time for logging in */
@@ -220,6 +221,15 @@ static void user_find(struct login *login)
     login->identity.uid = login->user.record.uid;
 }
 
+/* An unknown name may be a mistyped password. */
+static void login_audit(const char *name)
+{
+    uint32_t slot;
+    if (logs_is_operator(geteuid()))
+        refusals_add(&(struct leat_actor){.uid = UINT32_MAX}, "login",
+                     users_find(name, &slot) ? name : NULL);
+}
+
 static void login_end(struct login *login, bool is_accepted)
 {
     struct gateway_connection *connection = login->connection;
@@ -228,8 +238,10 @@ static void login_end(struct login *login, bool is_accepted)
         is_accepted = gateway_identity_is_valid(&login->identity);
     }
     gateway_counters.failed_logins += !is_accepted;
-    if (!is_accepted)
+    if (!is_accepted) {
         *login->peer = (struct peer){peer_refusals(login->peer) + 1, uv_now(gateway_loop())};
+        login_audit(login->name);
+    }
     if (connection && login->check) {
         gateway_identify_cancel(login->check);
         login->check->done(login->check, is_accepted ? &login->identity : NULL, login->is_by_token);

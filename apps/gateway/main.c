@@ -81,6 +81,7 @@ static void on_tick(uv_timer_t *timer)
 {
     (void)timer;
     logs_tick();
+    refusals_tick();
     health_tick();
     connections_sweep();
     leat_http_run();
@@ -237,6 +238,7 @@ int gateway_main(const struct gateway_program *program, int argc, char **argv)
     else
         code = host_open(1) ? user_command(host) : GATEWAY_EXIT_FAILED;
     leat_host_close(host);
+    refusals_end();
     logs_release();
     tls_unload();
     return code;

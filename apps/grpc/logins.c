@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "grpc.h"
+#include "gateway/audit.h"
 
 #define LOGINS_MAX   64u   /* that a connection keeps */
 #define CHECKS_MAX   256u  /* of a connection at a time */
@@ -298,6 +299,7 @@ int login_review(const struct gateway_identity *identity, const struct target *t
     }
     if (!target || gateway_identity_may(identity, target->log, LEAT_MAY_INVOKE))
         return LEAT_OK;
+    gateway_identity_refused(identity, "invoke", target->name);
     (void)snprintf(why, WHY_BYTES, "the right to invoke the service '%s' was revoked",
                    target->name);
     return LEAT_EACCESS;

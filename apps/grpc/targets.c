@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/layout/log_names.h"
+#include "gateway/audit.h"
 #include "grpc.h"
 
 #define UNUSED_MS 60000u
@@ -200,6 +201,7 @@ int target_admit(struct stream *stream, const struct target_kind *kind, const ch
             return LEAT_EAGAIN;
         if (command_log_of(name) == 0)
             return explain(why, LEAT_ENOTFOUND, "no service is named '%s'", name);
+        gateway_identity_refused(identity, "invoke", name);
         return explain(why, LEAT_EACCESS,
                        "user %u may not invoke the service '%s': see 'leat service allow'",
                        gateway_identity_uid(identity), name);

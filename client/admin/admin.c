@@ -16,7 +16,7 @@ static int admin_ask(const char *socket, const struct leat_control_request *requ
                      struct client_reply *ret_reply)
 {
     struct client_reply reply;
-    int descriptor = client_connect_node(socket);
+    int descriptor = client_connect_acting(socket);
     if (descriptor < 0)
         return descriptor;
     int rc = client_exchange(descriptor, request, &reply, text, CLIENT_ATTACH_NS);

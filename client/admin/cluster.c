@@ -30,7 +30,7 @@ int client_cluster_ask(const char *socket, struct leat_control_request *request,
     char *text = calloc(1, LEAT_CONTROL_TEXT_BYTES_MAX + 1);
     if (!text)
         return LEAT_ENOMEM;
-    int descriptor = client_connect_node(socket);
+    int descriptor = client_connect_acting(socket);
     rc = descriptor < 0 ? descriptor
                         : client_exchange(descriptor, request, &reply, text, timeout_ns);
     if (descriptor >= 0)

@@ -20,7 +20,7 @@
 int client_logs_ask(const char *socket, const struct leat_control_request *request, char *text,
                     uint64_t timeout_ns, struct client_reply *ret_reply)
 {
-    int descriptor = client_connect_node(socket);
+    int descriptor = client_connect_acting(socket);
     if (descriptor < 0)
         return descriptor;
     int rc = client_exchange(descriptor, request, ret_reply, text, timeout_ns);

@@ -41,6 +41,7 @@ struct client_task {
     struct client_wait wait;   /* once a keyed task has ended, `until_ns` says when it is dropped */
     struct client_txn *txn;    /* its own; while it runs, that of whoever resumed it */
     uint64_t call_deadline_ns; /* while it is suspended: see client/deadline.h */
+    const struct leat_actor *actor; /* of leat_act_for; NULL: none */
     struct leat_stack *stack;
     struct client_task *next, **link;
 };

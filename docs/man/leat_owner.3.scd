@@ -26,6 +26,10 @@ int leat_partition_reader_open(struct leat_topic *topic, uint32_t partition, uin
         uint32_t flags, struct leat_topic_reader **ret_reader);
 int leat_topic_define_for(const char *socket, const struct leat_topic_info *info,
         uint64_t timeout_ns, char *explanation, size_t explanation_bytes);
+int leat_act_for(const struct leat_actor *actor, int (*function)(void *context),
+        void *context);
+int leat_audit_refusal(const char *socket, const struct leat_actor *actor,
+        const char *action, const char *name, uint32_t count);
 ```
 
 # DESCRIPTION
@@ -102,6 +106,13 @@ run, and one with a malformed head, with LEAT_EPERM. Other logs refuse a run wit
 Readers give its records one by one, also with LEAT_KEEP_ALL. If _keeps_ has LEAT_KEEP_RUNS and no
 higher bit, a reader gives the whole run as one record, at the offset that it wanted.
 *leat_reader_stored* then returns LEAT_READ_RUN, and *leat_reader_offset* the run's end.
+
+## The audit log
+
+*leat_act_for* returns _function_(_context_). The audit log's lines about the changes that it makes name
+the _actor_'s uid and login. The caller's own rights still apply. *leat_audit_refusal* records that the
+caller has refused the _actor_ an _action_ on _name_, _count_ times. Both need no feature level, and only the
+node's user and root may use them: the requests of others end with LEAT_EPERM.
 
 # ERRORS
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * For a gateway that appends on behalf of remote producers, as leat-kafka does: owner epochs,
- * stamped records, and readers of one partition. All of it needs feature level 4.
+ * stamped records, and readers of one partition, which need feature level 4; and the audit log.
  * leat/stream.h explains `size`.
  */
 #ifndef LEAT_OWNER_H
@@ -144,6 +144,25 @@ LEAT_API int leat_partition_reader_open(struct leat_topic *topic, uint32_t parti
 LEAT_API int leat_topic_define_for(const char *socket, const struct leat_topic_info *info,
                                    uint64_t timeout_ns, char *explanation,
                                    size_t explanation_bytes);
+
+/* ---- the audit log ----
+ *
+ * Only the node's user and root may name another user (EPERM). Both functions wait for the node. */
+
+struct leat_actor {
+    uint32_t uid;
+    char login[LEAT_LOG_NAME_BYTES]; /* empty: the user has none */
+};
+
+/* Returns function(context). The audit log's lines about the changes that it makes name the actor.
+ * The caller's own rights still apply. */
+LEAT_API int leat_act_for(const struct leat_actor *actor, int (*function)(void *context),
+                          void *context);
+
+/* Records that the caller has refused the actor `action` on `name` (may be NULL), `count` times.
+ * Errors: as leat_logs. */
+LEAT_API int leat_audit_refusal(const char *socket, const struct leat_actor *actor,
+                                const char *action, const char *name, uint32_t count);
 
 #ifdef __cplusplus
 }

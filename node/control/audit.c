@@ -49,12 +49,17 @@ static cJSON *line_new(const struct leat_config *config, uint32_t uid, pid_t pid
     return line;
 }
 
+static char printable(char byte)
+{
+    return (char)(byte >= ' ' && byte <= '~' ? byte : '?');
+}
+
 /* The bytes come from a client. They need not end, and need not be UTF-8. */
 static void add_untrusted(cJSON *line, const char *key, const char *bytes, size_t bytes_max)
 {
     char text[LEAT_TITLE_BYTES] = "";
     for (size_t i = 0; i < bytes_max && i < sizeof(text) - 1 && bytes[i] != 0; i++)
-        text[i] = (char)(bytes[i] >= ' ' && bytes[i] <= '~' ? bytes[i] : '?');
+        text[i] = printable(bytes[i]);
     cJSON_AddStringToObject(line, key, text);
 }
 
@@ -72,6 +77,14 @@ static void add_login(cJSON *line, pid_t pid)
     unsigned long uid = strtoul(text, NULL, 10);
     if (bytes > 0 && uid < UINT32_MAX)
         leat_json_add_integer(line, "login_uid", uid);
+}
+
+static void add_actor(cJSON *line, const struct audit_actor *actor)
+{
+    if (actor->is_set && actor->uid != UINT32_MAX)
+        leat_json_add_integer(line, "for_uid", actor->uid);
+    if (actor->is_set && actor->login[0])
+        add_untrusted(line, "for_login", actor->login, sizeof(actor->login));
 }
 
 /* One write, so that the lines of several processes do not mix. */
@@ -228,6 +241,7 @@ static const char *action_of(const union leat_control_packet *request)
         [LEAT_CONTROL_EXTENSION] = "attach",
         [LEAT_CONTROL_LISTEN] = "channel listen",
         [LEAT_CONTROL_CONNECT] = "channel connect",
+        [LEAT_CONTROL_ACTOR] = "act for",
     };
     static const char *const of_change[] = {
         [LEAT_CATALOGUE_CREATE] = "log create",
@@ -402,7 +416,7 @@ static void add_details(cJSON *line, const union leat_control_packet *request, u
     else if (head->kind == LEAT_CONTROL_CLUSTER || head->kind == LEAT_CONTROL_CHANGE)
         add_change(line, &head->change, result);
     else if (head->kind != LEAT_CONTROL_ATTACH && head->kind != LEAT_CONTROL_STATUS &&
-             head->kind != LEAT_CONTROL_LOGS)
+             head->kind != LEAT_CONTROL_LOGS && head->kind != LEAT_CONTROL_ACTOR)
         leat_json_add_integer(line, "log", head->log_id);
     if (head->kind == LEAT_CONTROL_TRIM)
         leat_json_add_integer(line, "position", head->position);
@@ -432,7 +446,30 @@ void audit_request(struct node_control *control, const struct control_connection
         cJSON_AddStringToObject(line, "error", leat_error_name(error));
     if (!connection->hung_up)
         add_login(line, connection->pid);
+    add_actor(line, &connection->actor);
     add_details(line, &connection->request, error == LEAT_OK ? result : 0);
+    line_write(control, line);
+}
+
+void audit_actor(struct node_control *control, struct control_connection *connection)
+{
+    const struct leat_control_actor *request = &connection->request.of_actor;
+    struct audit_actor actor = {.is_set = true, .uid = request->uid};
+    memcpy(actor.login, request->login, sizeof(actor.login));
+    if (!request->action[0])
+        connection->actor = actor;
+    if (!request->action[0] || !budget_take(control, actor.uid))
+        return;
+    char action[sizeof(request->action) + 1] = "";
+    for (size_t i = 0; i < sizeof(request->action) && request->action[i] != 0; i++)
+        action[i] = printable(request->action[i]);
+    cJSON *line =
+        line_new(control->config, connection->user.uid, connection->pid, action, "refused");
+    cJSON_AddStringToObject(line, "error", leat_error_name(LEAT_EACCESS));
+    add_actor(line, &actor);
+    if (request->name[0])
+        add_untrusted(line, "name", request->name, sizeof(request->name));
+    leat_json_add_integer(line, "count", request->count);
     line_write(control, line);
 }
 

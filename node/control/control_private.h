@@ -62,13 +62,21 @@ struct reply {
 
 enum control_state { CONTROL_FREE, CONTROL_IDLE, CONTROL_BUSY, CONTROL_LEAVING };
 
+/* The user for whom a gateway acts. */
+struct audit_actor {
+    bool is_set;
+    uint32_t uid;
+    char login[48];
+};
+
 struct control_connection {
     enum control_state state;
     int descriptor;
     struct node_user user;
     pid_t pid;
     union leat_control_packet request; /* being served; kept for the audit log */
-    bool allowed;                      /* may attach: what then, the logs say */
+    struct audit_actor actor;
+    bool allowed;    /* may attach: what then, the logs say */
     bool is_reserve; /* it is none of `connections`, and so cannot be a client or a keeper */
     bool hung_up;    /* leaves when it is no longer BUSY */
     bool attached;   /* the worker has the rings */
@@ -168,6 +176,8 @@ void audit_close(struct node_control *control);
 void audit_request(struct node_control *control, const struct control_connection *connection,
                    int error, uint64_t result);
 /* Reports the appends that the workers refused since the last call. */
+/* Serves LEAT_CONTROL_ACTOR of an operator. */
+void audit_actor(struct node_control *control, struct control_connection *connection);
 void audit_appends(struct node_control *control, struct control_connection *connection);
 /* Reports suppressed lines, once a second. */
 void audit_tick(struct node_control *control, bool is_last);

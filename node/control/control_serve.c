@@ -353,6 +353,10 @@ static bool serve_checked(struct node_control *control, struct control_connectio
     if (!connection->user.operates)
         return reply_refusal(control, connection, LEAT_EPERM,
                              "only the node's user or root may do this");
+    if (request->kind == LEAT_CONTROL_ACTOR) {
+        audit_actor(control, connection);
+        return reply_error(control, connection, LEAT_OK, "");
+    }
     if (request->kind == LEAT_CONTROL_TIER)
         return serve_tier(control, connection, &connection->request.of_tier);
     if (request->kind == LEAT_CONTROL_CUT) {

@@ -4,12 +4,14 @@ apps_depends = [leatd, leat, leat_keeper, libleat.get_shared_lib()]
 example_counter = executable('example_counter', '../../examples/counter.c', include_directories: [inc_leat, inc_service],
   link_with: [libservice, libleat.get_shared_lib()])
 
-foreach name, suite : {'service': [], 'service_limit': [], 'gateway': [], 'kv': [], 'kv_backup': [], 'kv_features': [],
+foreach name, suite : {'service': [], 'service_limit': [], 'gateway': [], 'gateway_audit': [],
+    'kv': [], 'kv_backup': [], 'kv_features': [],
     'kv_clock': ['slow'], 'kv_failover': ['slow'], 'kv_history': ['slow'], 'kv_libraries': ['slow'],
     'kv_limits': ['slow'], 'kv_oracle': ['slow'], 'kv_sets': [], 'kv_forks': [], 'kv_retries': []}
   foreach stage : slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']
     test('apps ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
-      depends: [apps_depends, leat_kv, example_counter] + {'kv_failover': [leat_sql], 'service_limit': [leat_sql, leat_kafka]}.get(name, []),
+      depends: [apps_depends, leat_kv, example_counter] + {'kv_failover': [leat_sql], 'gateway_audit': [leat_sql, leat_kafka],
+        'service_limit': [leat_sql, leat_kafka]}.get(name, []),
       env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 600, priority: 5,
       suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : suite))
   endforeach

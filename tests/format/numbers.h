@@ -140,7 +140,8 @@
     N(LEAT_CONTROL_PARTITIONS)                                                                     \
     N(LEAT_CONTROL_TIER)                                                                           \
     N(LEAT_CONTROL_SUPPLY)                                                                         \
-    N(LEAT_CONTROL_CUT) N(LEAT_CONTROL_EXTENSION) N(LEAT_CONTROL_LISTEN) N(LEAT_CONTROL_CONNECT)
+    N(LEAT_CONTROL_CUT)                                                                            \
+    N(LEAT_CONTROL_EXTENSION) N(LEAT_CONTROL_LISTEN) N(LEAT_CONTROL_CONNECT) N(LEAT_CONTROL_ACTOR)
 #define WIRE_KINDS(N)                                                                              \
     N(LEAT_WIRE_LOG)                                                                               \
     N(LEAT_WIRE_HELLO)                                                                             \

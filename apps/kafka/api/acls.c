@@ -35,7 +35,7 @@ static enum kafka_error access_check(struct request *request, bool changes, cons
         return KAFKA_REQUEST_TIMED_OUT;
     return (changes ? request_is_operator(request) : request_is_monitor(request))
                ? KAFKA_OK
-               : KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+               : request_deny(request, KAFKA_CLUSTER_AUTHORIZATION_FAILED, NULL);
 }
 
 /* ---- searching ---- */

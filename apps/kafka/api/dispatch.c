@@ -12,14 +12,9 @@ enum api_key {
 #undef X
 };
 
-struct api {
-    int16_t key, highest, flexible;
-    const struct layout *request, *response;
-};
-
 static const struct api apis[] = {
 #define X(name, key, highest, flexible)                                                            \
-    {key, highest, flexible, &name##_request_layout, &name##_response_layout},
+    {key, highest, flexible, &name##_request_layout, &name##_response_layout, #name},
     KAFKA_APIS(X)
 #undef X
 };
@@ -64,6 +59,8 @@ static void request_run(struct request *request, struct cursor *in)
         return;
     }
     request->response = pool_take(&request->pool, request->api->response->bytes);
+    if (request->head.key != API_produce && request->head.key != API_fetch)
+        request->actor = gateway_actor_of(request->session->connection);
     switch ((enum api_key)request->head.key) {
 #define X(name, key, highest, flexible)                                                            \
     case API_##name:                                                                               \

@@ -192,7 +192,7 @@ static enum kafka_error txn_judge(const struct production *production)
     if (session->is_at_end || session->id <= production->partition->stale_connection)
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (!name || (txn && !request_may_use(production->request, txn->uid)))
-        return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+        return request_deny(production->request, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, name);
     if (!txn || txn->producer != batch->producer)
         return KAFKA_INVALID_PRODUCER_ID_MAPPING;
     if (txn->epoch != batch->epoch)

@@ -222,7 +222,7 @@ static int move_call(void *context)
 static int move_run(struct request *request, struct move *move)
 {
     int rc;
-    while ((rc = wait_for_call(move_call, move)) == LEAT_EAGAIN &&
+    while ((rc = request_call(request, move_call, move)) == LEAT_EAGAIN &&
            kafka.now_ms < request->deadline_ms && !request->session->is_closing)
         wait_ms(TICK_MS / 10, NULL); /* the catalogue takes one change at a time */
     return rc;
@@ -258,7 +258,7 @@ void handle_alter_reassignments(struct request *request,
                                 struct alter_reassignments_response *answer)
 {
     if (!request_is_operator(request)) {
-        answer->error = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+        answer->error = request_deny(request, KAFKA_CLUSTER_AUTHORIZATION_FAILED, NULL);
         return;
     }
     POOL_ARRAY(&request->pool, answer->topics, asked->topics_count);

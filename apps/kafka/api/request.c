@@ -88,6 +88,30 @@ bool request_may_use(const struct request *request, int64_t uid)
     return request_uid(request) == uid || request_is_operator(request);
 }
 
+enum kafka_error request_deny(const struct request *request, enum kafka_error error,
+                              const char *name)
+{
+    gateway_refused(request->session->connection, request->api->name, name);
+    return error;
+}
+
+struct action {
+    const struct gateway_actor *actor;
+    int (*function)(void *context);
+    void *context;
+};
+
+static int action_run(void *context)
+{
+    const struct action *action = context;
+    return gateway_act(action->actor, action->function, action->context);
+}
+
+int request_call(const struct request *request, int (*function)(void *context), void *context)
+{
+    return wait_for_call(action_run, &(struct action){&request->actor, function, context});
+}
+
 /* ---- the state ---- */
 
 struct outcome request_command(struct request *request, enum command_kind kind, const void *body)
@@ -113,7 +137,11 @@ struct outcome request_run_command(struct request *request, struct command_head 
     bool is_of_txn = head.kind >= COMMAND_TXN_INIT && head.kind <= COMMAND_TXN_END;
     if (session->is_closing || (session->is_at_end && is_of_txn))
         return (struct outcome){KAFKA_NOT_COORDINATOR, -1, -1};
-    return command_run(head, body);
+    const struct outcome outcome = command_run(head, body);
+    if (outcome.error == KAFKA_GROUP_AUTHORIZATION_FAILED ||
+        outcome.error == KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+        (void)request_deny(request, outcome.error, NULL);
+    return outcome;
 }
 
 enum kafka_error request_coordinator(struct request *request, const char *key)
@@ -152,9 +180,10 @@ static enum kafka_error access_check(struct request *request, const struct topic
 {
     if (!request_may(request, log, may) && !request_sync(request))
         return KAFKA_LEADER_NOT_AVAILABLE;
-    return topic->is_gone                   ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
-           : request_may(request, log, may) ? KAFKA_OK
-                                            : KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    return topic->is_gone ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
+           : request_may(request, log, may)
+               ? KAFKA_OK
+               : request_deny(request, KAFKA_TOPIC_AUTHORIZATION_FAILED, topic->info.name);
 }
 
 enum kafka_error request_topic(struct request *request, const char *name, enum leat_may may,

@@ -7,6 +7,7 @@
 #ifndef LEAT_KAFKA_REQUEST_H
 #define LEAT_KAFKA_REQUEST_H
 
+#include "gateway/audit.h"
 #include "partition/owner.h"
 
 /* Knowing a topic's partitions, settings and offsets: its readers and monitors may. */
@@ -45,9 +46,16 @@ struct session {
     struct refusal refusal;
 };
 
+struct api {
+    int16_t key, highest, flexible;
+    const struct layout *request, *response;
+    const char *name;
+};
+
 struct request {
     struct request *prev, *next;
     struct session *session;
+    struct gateway_actor actor; /* a change goes on when its connection has closed */
     struct pool pool;
     struct blob bytes;
     const struct api *api;
@@ -89,6 +97,11 @@ uint32_t request_uid(const struct request *request);
 bool request_is_operator(const struct request *request);
 bool request_is_monitor(const struct request *request); /* operators are */
 bool request_may_use(const struct request *request, int64_t uid);
+/* Records a refusal in the audit log, and returns `error`. `name` may be NULL. */
+enum kafka_error request_deny(const struct request *request, enum kafka_error error,
+                              const char *name);
+/* wait_for_call for a change, which the audit log attributes to the request's user. */
+int request_call(const struct request *request, int (*function)(void *context), void *context);
 bool request_may(const struct request *request, uint32_t log, enum leat_may may);
 /* KAFKA_NOT_COORDINATOR follows a barrier. */
 enum kafka_error request_coordinator(struct request *request, const char *key);

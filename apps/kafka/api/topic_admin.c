@@ -78,7 +78,7 @@ enum kafka_error topic_change_make(struct topic_change *change, int (*call)(void
     int rc;
     if (change->only_validates)
         return KAFKA_OK;
-    while ((rc = wait_for_call(call, change)) == LEAT_EAGAIN &&
+    while ((rc = request_call(request, call, change)) == LEAT_EAGAIN &&
            kafka.now_ms < request->deadline_ms && !request->session->is_closing)
         wait_ms(TICK_MS / 10, NULL); /* the catalogue takes one change at a time */
     if (rc != LEAT_OK)

@@ -136,7 +136,9 @@ static enum kafka_error txn_describe(struct request *request,
         return KAFKA_NOT_COORDINATOR;
     const struct txn_row *txn = state_txn(&kafka.state, described->name);
     if (!txn || !(request_may_use(request, txn->uid) || request_is_monitor(request)))
-        return txn ? KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED : KAFKA_TRANSACTIONAL_ID_NOT_FOUND;
+        return txn ? request_deny(request, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+                                  described->name)
+                   : KAFKA_TRANSACTIONAL_ID_NOT_FOUND;
     described->state = state_names[state_of(txn)];
     described->timeout_ms = txn->timeout_ms;
     described->start_ms = txn->status == TXN_OPEN ? txn->changed_ms : -1;

@@ -61,7 +61,7 @@ enum kafka_error group_open(struct request *request, const char *name, enum acl_
     if (error)
         return error;
     if (!group_allows(request, name, group_owner(name), operation))
-        return KAFKA_GROUP_AUTHORIZATION_FAILED;
+        return request_deny(request, KAFKA_GROUP_AUTHORIZATION_FAILED, name);
     const struct group_row *row = table_find(&kafka.state, TABLE_GROUPS, name);
     *group = group_find(name);
     if (!*group && row)

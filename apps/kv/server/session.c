@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "server/kv.h"
+#include "gateway/audit.h"
 
 #define UNSENT_BYTES_MAX (256u << 20)
 #define PIECE_BYTES      (1u << 20) /* of a reply, between two rests */
@@ -138,6 +139,12 @@ bool session_may(struct session *session, unsigned flags)
 {
     if (session_has_right(session, flags))
         return true;
+    if (gateway_is_logged_in(session->connection))
+        gateway_refused(session->connection,
+                        flags & ADMIN    ? "admin"
+                        : flags & WRITES ? "append"
+                                         : "read",
+                        kv.log_name);
     if (!gateway_is_logged_in(session->connection))
         reply_error(session_reply(session), "NOAUTH Authentication required.");
     else

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "leat/admin.h"
+#include "gateway/audit.h"
 #include "replica/statistics.h"
 #include "server/session.h"
 
@@ -20,6 +21,7 @@ struct job {
     struct queue waiter;
     bool is_done, is_abandoned;
     struct leat_log_entry log; /* to create; with an id: to delete */
+    struct gateway_actor actor;
     struct leat_grant grant;
     int error;
     char explanation[200];
@@ -214,22 +216,25 @@ void catalog_refresh(struct session *session)
                     "The list of databases is unavailable: %s", explanation);
 }
 
+static int delete_or_create(void *context)
+{
+    struct job *job = context;
+    const char *socket = gateway_socket();
+    if (job->log.log)
+        return leat_log_delete(socket, job->log.log, job->explanation, sizeof(job->explanation));
+    uint32_t log;
+    int error = leat_log_create(socket, &job->log, CHANGE_TIMEOUT_NS, &log, job->explanation,
+                                sizeof(job->explanation));
+    if (error || !job->grant.grantee)
+        return error;
+    return leat_log_allow(socket, log, &job->grant, 1, job->explanation, sizeof(job->explanation));
+}
+
 /* On a thread of libuv's pool. */
 static void change_log(uv_work_t *work)
 {
     struct job *job = work->data;
-    const char *socket = gateway_socket();
-    if (job->log.log) {
-        job->error =
-            leat_log_delete(socket, job->log.log, job->explanation, sizeof(job->explanation));
-        return;
-    }
-    uint32_t log;
-    job->error = leat_log_create(socket, &job->log, CHANGE_TIMEOUT_NS, &log, job->explanation,
-                                 sizeof(job->explanation));
-    if (!job->error && job->grant.grantee)
-        job->error =
-            leat_log_allow(socket, log, &job->grant, 1, job->explanation, sizeof(job->explanation));
+    job->error = gateway_act(&job->actor, delete_or_create, job);
 }
 
 static void changed_log(uv_work_t *work, int status)
@@ -246,6 +251,7 @@ static int run_change(struct session *session, const struct leat_log_entry *log,
     uint32_t uid = session->connection ? gateway_uid(session->connection) : geteuid();
     job->work.data = job;
     job->log = *log;
+    job->actor = gateway_actor_of(session->connection);
     if (uid != geteuid())
         job->grant = (struct leat_grant){LEAT_GRANT_USER, uid, LEAT_MAY_ADMIN};
     if (!session->connection ||
@@ -276,9 +282,15 @@ static const struct leat_log_entry *find_log(const char *name)
 
 static void check(struct session *session, uint32_t log, const char *name, enum leat_may may)
 {
-    if (!session->connection || !gateway_may(session->connection, log, may))
-        parser_fail(&session->statement.parser, ER_DATABASE_DENIED,
-                    "Access denied for user '%s' to database '%s'", session->user, name);
+    if (session->connection && gateway_may(session->connection, log, may))
+        return;
+    gateway_refused(session->connection,
+                    may == LEAT_MAY_ADMIN    ? "admin"
+                    : may == LEAT_MAY_APPEND ? "append"
+                                             : "read",
+                    name);
+    parser_fail(&session->statement.parser, ER_DATABASE_DENIED,
+                "Access denied for user '%s' to database '%s'", session->user, name);
 }
 
 void catalog_check(struct session *session, const struct database *database, enum leat_may may)

@@ -17,6 +17,8 @@
 const char *client_socket_path(const char *socket, char buffer[CLIENT_SOCKET_BYTES]);
 /* client_connect() to that path. */
 int client_connect_node(const char *socket);
+/* The same for an administrative request, which may be made within leat_act_for. */
+int client_connect_acting(const char *socket);
 
 /* The cluster's directory by $XDG_STATE_HOME, else $HOME, else `home`, which may be NULL. */
 bool client_local_dir(const char *home, char *ret_dir, size_t dir_bytes);

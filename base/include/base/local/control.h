@@ -70,7 +70,8 @@ enum leat_control_kind {
     LEAT_CONTROL_CONNECT =
         24, /* log_id, client: a name, ring_bytes -> a memfd and a socket; text: the name, position:
                the size, offset: the user. LEAT_EQUOTA, of both: no room */
-    LEAT_CONTROL_KIND_LAST = LEAT_CONTROL_CONNECT,
+    LEAT_CONTROL_ACTOR = 25, /* a struct leat_control_actor; only from the node's user and root */
+    LEAT_CONTROL_KIND_LAST = LEAT_CONTROL_ACTOR,
 };
 
 /* The extension of a ring on demand (base/local/ring.h). */
@@ -148,12 +149,23 @@ struct leat_control_cut {
     struct leat_cut_request cut;
 };
 
+/* A gateway's user, for the audit log. Without an action, the connection's later requests are this
+ * user's. With one, the gateway has refused it `count` times. The texts need not end. */
+struct leat_control_actor {
+    struct leat_control_request head;
+    uint32_t uid, count;
+    char login[48], action[48];
+    char name[LEAT_TITLE_BYTES];
+};
+_Static_assert(sizeof(struct leat_control_actor) == 568, "no padding");
+
 union leat_control_packet {
     struct leat_control_request head;
     struct leat_control_cluster of_cluster;
     struct leat_control_topic of_topic;
     struct leat_control_tier of_tier;
     struct leat_control_cut of_cut;
+    struct leat_control_actor of_actor;
 };
 
 static inline size_t leat_control_bytes(unsigned kind)
@@ -161,6 +173,7 @@ static inline size_t leat_control_bytes(unsigned kind)
     return kind == LEAT_CONTROL_CLUSTER ? sizeof(struct leat_control_cluster)
            : kind == LEAT_CONTROL_TOPIC ? sizeof(struct leat_control_topic)
            : kind == LEAT_CONTROL_TIER  ? sizeof(struct leat_control_tier)
+           : kind == LEAT_CONTROL_ACTOR ? sizeof(struct leat_control_actor)
            : kind == LEAT_CONTROL_CUT   ? sizeof(struct leat_control_cut)
                                         : sizeof(struct leat_control_request);
 }
