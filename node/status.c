@@ -45,6 +45,7 @@ static void status_fill_log(const struct node_log *log, struct node_status_log *
         .next_offset = log->applied.next_offset,
         .time_ns = log->applied.last_time_ns,
         .epoch = log->arena.header->epoch.value,
+        .start_offset = log->committed.start_offset,
         .writer_epoch = log->committed.fence_epoch,
         .core = core->counters,
         .log = log->counters,

@@ -207,6 +207,8 @@ static bool frame_keeps_rules(const struct leat_log_shape *shape, const struct l
         return false;
     if (leat_frame_type(frame) == LEAT_FRAME_RECORD)
         return frame->term == chain->term;
+    if (leat_frame_type(frame) == LEAT_FRAME_TRIM && frame->sequence > frame->offset)
+        return false;
     if (leat_frame_type(frame) == LEAT_FRAME_TIER &&
         !leat_tier_is_sane(payload, shape->segment_bytes, chain->position))
         return false;
@@ -428,6 +430,7 @@ int leat_base_parse(const void *payload, uint32_t length_bytes, struct leat_base
         base_members_are_sane(ret_base) && base_sessions_are_sane(ret_base) &&
         base_closed_are_sane(ret_base) && base_catalogue_is_sane(ret_base) &&
         base_membership_is_sane(ret_base) && base_parts_are_sane(ret_base) &&
+        ret_base->start_offset <= head->next_offset &&
         (!ret_base->tier || leat_tier_is_sane(ret_base->tier, head->segment_bytes, head->position));
     return is_sane ? LEAT_OK : LEAT_ECORRUPT;
 }

@@ -84,7 +84,7 @@ static int place_find(const struct compaction *compaction, enum leat_from from, 
     struct leat_reader *reader = NULL;
     struct leat_record record = {0};
     uint64_t deadline_ns = deadline_of(compaction);
-    int rc = leat_reader_open(compaction->client, compaction->log, from, value, LEAT_ACK_DURABLE,
+    int rc = leat_reader_open(compaction->client, compaction->log, from, value, CLIENT_READ_RAW,
                               &reader);
     if (rc != LEAT_OK)
         return rc;
@@ -154,7 +154,7 @@ static bool lacks_verdict(const struct compaction *compaction, uint64_t offset)
     struct leat_reader *reader;
     struct leat_record record;
     if (leat_reader_open(compaction->client, compaction->log, LEAT_FROM_OFFSET, offset,
-                         LEAT_ACK_DURABLE, &reader) != LEAT_OK)
+                         CLIENT_READ_RAW, &reader) != LEAT_OK)
         return false;
     reader_heed_verdicts(reader, 0);
     bool lacks = leat_reader_next(reader, &record) == LEAT_EAGAIN &&
@@ -355,10 +355,13 @@ static int image_make(struct compaction *compaction, const struct place *first,
 {
     struct leat_compaction *job = compaction->job;
     struct image_manifest *manifest = &compaction->writer.manifest;
+    struct leat_log_info info;
     compaction->cut =
         cut->offset - first->offset < RECORDS_MOST ? cut->offset : first->offset + RECORDS_MOST;
     compaction->excess_bytes = excess_bytes(compaction);
     compaction->spared_bytes = 0;
+    if (leat_log_info(compaction->client, compaction->log, &info) == LEAT_OK)
+        compaction->start_offset = info.start_offset;
     job->total_bytes = compaction->view.manifest.chunk_bytes +
                        16 * compaction->view.manifest.record_count +
                        2 * (cut->position - first->position);

@@ -100,6 +100,7 @@ struct compaction {
     uint64_t first;         /* the first record that the previous image does not stand for */
     uint64_t end_position;  /* of the partition, when it was last asked for */
     uint64_t cut;
+    uint64_t start_offset;      /* the next image has no record below it (TR1) */
     uint64_t excess_bytes;      /* that the oldest entries must still give up */
     uint64_t late_end_position; /* of the oldest segment, if that must go; else 0 */
     uint64_t new_bytes,

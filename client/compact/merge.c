@@ -127,7 +127,7 @@ static int records_visit(struct compaction *compaction, entry_visit *visit)
     struct leat_reader *reader = NULL;
     struct leat_record record;
     int rc = leat_reader_open(compaction->client, compaction->log, LEAT_FROM_OFFSET,
-                              compaction->first, LEAT_ACK_DURABLE, &reader);
+                              compaction->first, CLIENT_READ_RAW, &reader);
     if (rc == LEAT_OK)
         reader_heed_verdicts(reader, 0);
     while (rc == LEAT_OK && (rc = record_next(compaction, reader, &record)) == LEAT_OK) {
@@ -254,7 +254,8 @@ static int keep_newest(struct compaction *compaction, struct image_entry *entry)
         manifest->purged_end = entry->offset + 1;
         manifest->purged_ns = entry->time_ns;
     }
-    if ((prefix.flags & LEAT_KEYED_FILLER) || is_due || !is_newest) {
+    if ((prefix.flags & LEAT_KEYED_FILLER) || is_due || !is_newest ||
+        entry->offset < compaction->start_offset) {
         compaction->job->dropped_records++;
         return LEAT_OK;
     }

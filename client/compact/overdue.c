@@ -3,6 +3,7 @@
  * See client/overdue.h. The limits lie beyond those at which compact.c makes a compaction due, by
  * more than a keeper that keeps up ever needs. It writes nothing.
  */
+#include "include/client/inspect.h"
 #include "include/client/overdue.h"
 
 #include <stdlib.h>
@@ -49,7 +50,7 @@ static int record_find(const struct search *search, uint32_t log, enum leat_from
                        uint64_t value, struct leat_record *ret_record)
 {
     struct leat_reader *reader = NULL;
-    int rc = leat_reader_open(search->client, log, from, value, LEAT_ACK_DURABLE, &reader);
+    int rc = leat_reader_open(search->client, log, from, value, CLIENT_READ_RAW, &reader);
     if (rc != LEAT_OK)
         return rc;
     leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);

@@ -127,7 +127,7 @@ int cut_reader_open(struct leat_client *client, uint32_t log, uint64_t first_pos
     uint64_t deadline_ns = client_now_ns() + ATTEMPT_NS;
     int rc;
     do /* the node ends the connection when a log that it has used moves away */
-        rc = reader_open_held(client, log, from, value, LEAT_ACK_DURABLE, READER_STORE_PATIENT,
+        rc = reader_open_held(client, log, from, value, CLIENT_READ_RAW, READER_STORE_PATIENT,
                               &first_pos, ret_reader);
     while (rc != LEAT_EVERIFYING && topic_retries(client, rc, deadline_ns));
     return rc;
@@ -159,13 +159,49 @@ int cut_await(const struct client_cut *cut, struct leat_client *client, const st
     return reached_pos >= log->row.end_pos ? LEAT_OK : rc == LEAT_EAGAIN ? LEAT_EDEADLINE : rc;
 }
 
+/* The cut's last segment tells it. */
+int cut_start_offset(const struct client_cut *cut, struct leat_client *client,
+                     const struct cut_log *log, uint64_t *ret_offset)
+{
+    struct leat_log_info info;
+    struct leat_reader *reader = NULL;
+    struct leat_frame frame;
+    uint64_t offset = 0, deadline_ns = client_deadline(client_now_ns(), cut->patience_ns);
+    int rc;
+    do
+        rc = leat_log_info(client, log->row.log_id, &info);
+    while (topic_retries(client, rc, deadline_ns));
+    if (rc == LEAT_OK && (info.start_offset != 0 || info.commit_durable < log->row.end_pos))
+        rc = cut_reader_open(client, log->row.log_id,
+                             (log->row.end_pos - 1) & ~(info.segment_bytes - 1), LEAT_FROM_START, 0,
+                             &reader);
+    while (rc == LEAT_OK && reader &&
+           !(reader->placed && reader->chain.position >= log->row.end_pos)) {
+        rc = reader_map(reader);
+        if (rc == LEAT_OK && !reader->placed)
+            rc = reader_locate(reader);
+        if (rc == LEAT_OK)
+            rc = reader_step(reader, &frame);
+        if (rc != LEAT_OK)
+            rc = topic_retries(client, rc, deadline_ns) ? LEAT_OK : rc;
+        else if (leat_frame_type(&frame) == LEAT_FRAME_BASE)
+            offset = leat_base_parts(reader->buffer + LEAT_FRAME_HEADER_BYTES).start_offset;
+        else if (leat_frame_type(&frame) == LEAT_FRAME_TRIM && frame.sequence > offset)
+            offset = frame.sequence;
+    }
+    leat_reader_close(reader);
+    if (rc == LEAT_OK)
+        *ret_offset = offset;
+    return rc == LEAT_ECHAIN ? LEAT_ECORRUPT : rc;
+}
+
 /* ---- reading bytes, for a standby ---- */
 
 int cut_bytes_open(struct leat_client *client, uint32_t log, struct leat_log_shape *ret_shape,
                    struct leat_reader **ret_reader)
 {
     struct leat_reader *reader = NULL;
-    int rc = reader_open_held(client, log, LEAT_FROM_START, 0, LEAT_ACK_DURABLE,
+    int rc = reader_open_held(client, log, LEAT_FROM_START, 0, CLIENT_READ_RAW,
                               READER_STORE_PATIENT, &(uint64_t){UINT64_MAX}, &reader);
     if (rc != LEAT_OK)
         return rc;

@@ -24,7 +24,9 @@ static bool batch_is_kept(const struct leat_reader *reader, const struct leat_fr
     unsigned codec = prefix.flags >> LEAT_KEYED_CODEC_SHIFT & LEAT_KEYED_CODEC_MAX;
     /* A reader that begins within a batch gives only the later records (CB5). */
     bool is_begun = reader->value > frame->offset;
-    return (reader->keeps >> codec & 1) && (!is_begun || (reader->keeps & LEAT_KEEP_BEGUN));
+    bool has_deleted = frame->offset < reader_start_offset(reader);
+    return (reader->keeps >> codec & 1) && !has_deleted &&
+           (!is_begun || (reader->keeps & LEAT_KEEP_BEGUN));
 }
 
 int reader_enter_compressed(struct leat_reader *reader, const struct leat_frame *frame)

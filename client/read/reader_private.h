@@ -55,6 +55,7 @@ struct leat_reader {
     enum leat_ack level;
     bool is_held; /* by a backup (client/cut.h): the log begins at `held_pos` */
     uint64_t held_pos;
+    bool heeds_start;                /* it gives no record below the log's start offset */
     client_frame_observer *observer; /* NULL: none */
     void *observer_context;
 
@@ -119,7 +120,7 @@ struct leat_reader {
     bool is_in_image; /* a topic reader gives compacted records in its place, from this offset: */
     uint64_t image_offset;
 
-    uint32_t heeded; /* the stamps' flags that make it skip a record or wait; 0: a plain reader */
+    uint32_t heeded;       /* the stamps' flags that make it skip a record or wait; 0: none */
     struct scout *scout;   /* NULL: it has never looked for a verdict */
     uint64_t searched_pos; /* the last call found no verdict up to here; else 0 */
     uint64_t effort_bytes; /* searched or skipped since it last let other work run */
@@ -147,6 +148,12 @@ static inline bool reader_is_within_frame(const struct leat_reader *reader)
 static inline uint64_t reader_first_pos(const struct leat_reader *reader)
 {
     return reader->is_held ? reader->held_pos : client_load(&reader->arena->base_pos.value);
+}
+
+/* TR1. The reader is mapped. */
+static inline uint64_t reader_start_offset(const struct leat_reader *reader)
+{
+    return reader->heeds_start ? client_load(&reader->arena->start_offset.value) : 0;
 }
 
 /* Makes a reader go on at `offset`, as if it had been opened there. */
@@ -267,7 +274,7 @@ void reader_memory(void *to, const uint8_t *from, uint64_t length);
  * be had just now), or another error. */
 int reader_locate(struct leat_reader *reader);
 
-/* ---- reader.c ---- */
+/* ---- reader_open.c ---- */
 
 /* leat_reader_open of a reader with this store_until_ns. */
 int reader_open(struct leat_client *client, uint32_t log, enum leat_from from, uint64_t value,
@@ -276,6 +283,9 @@ int reader_open(struct leat_client *client, uint32_t log, enum leat_from from, u
 int reader_open_held(struct leat_client *client, uint32_t log, enum leat_from from, uint64_t value,
                      enum leat_ack level, uint64_t store_until_ns, const uint64_t *held_pos,
                      struct leat_reader **ret_reader);
+
+/* ---- reader.c ---- */
+
 /* leat_reader_next without its waits for a repair. With NULL it stops before the record. */
 int reader_advance(struct leat_reader *reader, struct leat_record *ret_record);
 /* The next record of the frame that the last call gave one of. False: there is none. */

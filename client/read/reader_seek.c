@@ -331,6 +331,17 @@ static void origin_look(struct leat_reader *reader, uint64_t commit_d)
     reader->chain = start;
 }
 
+/* TR1. The oldest record, and the first one of a time, lie no lower than the start offset. */
+static int deleted_pass(struct leat_reader *reader, uint64_t first, uint64_t commit)
+{
+    const struct seek seek = {.value = reader_start_offset(reader)};
+    if (reader->chain.next_offset >= seek.value)
+        return LEAT_OK;
+    if (reader->value < seek.value)
+        reader->value = seek.value;
+    return seek_run(reader, &seek, first, commit);
+}
+
 /* EAGAIN, ETRIMMED: it moved while we looked. */
 static int locate_in(struct leat_reader *reader, const struct seek *seek, uint64_t first,
                      uint64_t commit)
@@ -340,6 +351,8 @@ static int locate_in(struct leat_reader *reader, const struct seek *seek, uint64
              : first % reader->shape.segment_bytes == 0
                  ? base_chain(reader, first, &reader->chain)
                  : frame_chain(reader, first, &reader->chain);
+    if (rc == LEAT_OK && reader->from != LEAT_FROM_OFFSET)
+        rc = deleted_pass(reader, first, commit);
     if (rc == LEAT_ECHAIN)
         reader_forget_segment(reader); /* what is repaired is another file */
     if (rc != LEAT_OK)
@@ -356,6 +369,9 @@ static int locate_in(struct leat_reader *reader, const struct seek *seek, uint64
         reader->value = reader->chain.next_offset;
     reader->placed_offset =
         reader->from == LEAT_FROM_OFFSET ? reader->value : reader->chain.next_offset;
+    if (reader->from != LEAT_FROM_OFFSET && reader->placed_offset < reader_start_offset(reader) &&
+        reader->placed_offset < reader->value)
+        reader->placed_offset = reader->value;
     if (!reader->has_begun)
         reader->begin_offset = reader->placed_offset;
     reader->has_begun = true;

@@ -124,7 +124,7 @@ static int part_find(struct leat_client *client, struct client_txn_part *part, u
     struct leat_reader *reader;
     uint32_t log_id = client->logs[part->place].log_id;
     int rc =
-        leat_reader_open(client, log_id, LEAT_FROM_OFFSET, part->offset, LEAT_ACK_DURABLE, &reader);
+        leat_reader_open(client, log_id, LEAT_FROM_OFFSET, part->offset, CLIENT_READ_RAW, &reader);
     if (rc != LEAT_OK)
         return rc;
     rc = part_search(reader, client->txn, part, deadline_ns);

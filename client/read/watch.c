@@ -113,6 +113,7 @@ int leat_log_info(struct leat_client *client, uint32_t log_id, struct leat_log_i
         .history = history.id,
         .previous_history = history.previous,
         .fork_offset = history.fork_offset,
+        .start_offset = client_load(&header->start_offset.value),
     };
     return LEAT_OK;
 }

@@ -46,8 +46,8 @@ static int look_once(const struct source *source, enum leat_from from, uint64_t 
 {
     struct leat_reader *reader;
     struct leat_record record = {0};
-    int rc = reader_open(source->client, source->log, from, value, LEAT_ACK_DURABLE,
-                         source->store_until_ns, &reader);
+    int rc = reader_open(source->client, source->log, from, value,
+                         LEAT_ACK_DURABLE | LEAT_READ_UNCOMMITTED, source->store_until_ns, &reader);
     if (rc != LEAT_OK)
         return rc;
     leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/crc.h"
+#include "include/client/inspect.h"
 #include "topic/image_private.h"
 
 #define CHUNK_BYTES_MAX (LEAT_SEGMENT_BYTES_MAX / 4 + 64) /* the largest record and its numbers */
@@ -57,7 +58,7 @@ int image_record_at(struct leat_client *client, uint32_t log, uint64_t offset, u
     struct leat_reader *reader = NULL;
     int rc;
     do
-        rc = leat_reader_open(client, log, LEAT_FROM_OFFSET, offset, LEAT_ACK_DURABLE, &reader);
+        rc = leat_reader_open(client, log, LEAT_FROM_OFFSET, offset, CLIENT_READ_RAW, &reader);
     while (topic_retries(client, rc, deadline_ns));
     if (rc == LEAT_OK)
         rc = leat_reader_wait(reader, topic_time_left(deadline_ns), ret_record);
@@ -171,7 +172,7 @@ int image_cursor_open(struct leat_client *client, uint32_t log, const struct ima
     cursor->cut = view->manifest.cut;
     cursor->whole_ns = view->manifest.whole_ns;
     cursor->wanted = wanted;
-    rc = leat_reader_open(client, log, LEAT_FROM_OFFSET, offset, LEAT_ACK_DURABLE, &cursor->reader);
+    rc = leat_reader_open(client, log, LEAT_FROM_OFFSET, offset, CLIENT_READ_RAW, &cursor->reader);
     if (rc == LEAT_OK)
         *ret_cursor = cursor;
     else

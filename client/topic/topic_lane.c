@@ -8,7 +8,6 @@
 #include "base/assert.h"
 #include "base/compare.h"
 #include "bookmark/bookmark_private.h"
-#include "include/client/stamp.h"
 #include "topic/image_private.h"
 
 int topic_lane_open(struct topic_lane *lane, const struct leat_topic *topic, uint32_t partition,
@@ -28,7 +27,6 @@ int topic_lane_open(struct topic_lane *lane, const struct leat_topic *topic, uin
     reader->has_image = topic->images[partition] != 0;
     reader->store_until_ns = READER_STORE_PATIENT;
     reader->lane = lane;
-    reader_heed_verdicts(reader, 0);
     topic_lane_close(lane);
     *lane = (struct topic_lane){.reader = reader,
                                 .image_log = topic->images[partition],
@@ -149,6 +147,7 @@ static int lane_step_image(struct topic_lane *lane, struct leat_record *ret_reco
         return LEAT_ESTALE;
     if (!lane->image || lane->task)
         return topic_lane_run(lane, lane_open_image);
+    lane->image->wanted = lane->reader->image_offset;
     int rc = image_cursor_next(lane->image, &entry);
     if (rc == IMAGE_END || (rc == LEAT_OK && !lane->has_keys))
         lane->whole_ns = lane->image->whole_ns;
@@ -189,6 +188,19 @@ static int lane_step_log(struct topic_lane *lane, struct leat_record *ret_record
     return 0;
 }
 
+/* TR1 holds for the image too. Offset 0 stands for the oldest record. Returns 0 or LEAT_ETRIMMED.
+ */
+static int lane_pass_deleted(struct topic_lane *lane)
+{
+    struct leat_reader *reader = lane->reader;
+    uint64_t stood = reader->image_offset;
+    if (!reader->is_in_image || lane->task || !reader->arena ||
+        stood >= reader_start_offset(reader))
+        return 0;
+    reader->image_offset = reader_start_offset(reader);
+    return stood == 0 ? 0 : LEAT_ETRIMMED;
+}
+
 int topic_lane_next(struct topic_lane *lane, struct leat_record *ret_record)
 {
     int rc;
@@ -196,9 +208,11 @@ int topic_lane_next(struct topic_lane *lane, struct leat_record *ret_record)
         lane->has_gone_back = false;
         return LEAT_EROLLBACK;
     }
-    do
-        rc = lane->reader->is_in_image || lane->task ? lane_step_image(lane, ret_record)
-                                                     : lane_step_log(lane, ret_record);
-    while (rc == 0);
+    do {
+        rc = lane_pass_deleted(lane);
+        if (rc == 0)
+            rc = lane->reader->is_in_image || lane->task ? lane_step_image(lane, ret_record)
+                                                         : lane_step_log(lane, ret_record);
+    } while (rc == 0);
     return rc == 1 ? LEAT_OK : rc;
 }

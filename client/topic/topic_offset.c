@@ -12,7 +12,8 @@ static int offset_search(struct leat_client *client, uint32_t log, enum leat_fro
 {
     struct leat_reader *reader;
     struct leat_record record;
-    int rc = leat_reader_open(client, log, from, value, LEAT_ACK_DURABLE, &reader);
+    int rc = leat_reader_open(client, log, from, value, LEAT_ACK_DURABLE | LEAT_READ_UNCOMMITTED,
+                              &reader);
     if (rc != LEAT_OK)
         return rc;
     leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);

@@ -300,6 +300,7 @@ Any node accepts these commands.
 
 *log trim* _LOG_ *--position* _P_|*--offset* _N_|*--keep-bytes* _SIZE_ [*--force*]
 	Deletes the whole segments before that point. It succeeds if they are deleted already.
+	*--offset* deletes every record before _N_, and needs feature level 8 for those in _N_'s segment.
 	*--keep-bytes* counts from the leader's end, also on a node whose copy is behind. *--offset*
 	fails on a node that lacks that record.
 	Without *--force* it refuses the log of a service, a group, a consumer or a compacted topic, which

@@ -67,8 +67,9 @@ LEAT_STAMP_SPLIT, LEAT_STAMP_LAST
 LEAT_STAMP_COMMIT, LEAT_STAMP_ABORT, LEAT_STAMP_VOID
 	The record is a marker, and has no other flag.
 
-Topic readers, consumers, groups and feeds give only the records that count. At a record without a
-verdict they behave as at the end of the log. A plain reader gives every record. The library of release
+Readers, consumers, groups and feeds give only the records that count. At a record without a verdict
+they behave as at the end of the log. With LEAT_READ_UNCOMMITTED added to the _level_ of
+*leat_reader_open*, a reader gives the others and the markers too. The library of release
 0.2.0 stops with LEAT_EVERSION at a batch with a marker, a split record or a transaction's record.
 
 *leat_partition_reader_open* opens a durable topic reader of one partition. With

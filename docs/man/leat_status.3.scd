@@ -31,7 +31,11 @@ int leat_damage_accept(const char *socket, uint32_t log, char *explanation,
 returns the state of one log, with its sessions. Both cover only the logs that this node has a copy
 of; *leat_cluster*(3) covers all.
 
-*leat_trim* removes the whole segments below _position_. *leat_transfer* transfers leadership to
+*leat_trim* removes the whole segments below _position_. With LEAT_TRIM_OFFSET added, _position_ is an
+offset, at most the log's end. No reader then gets a record below it, and *leat_log_info* shows it as
+_start_offset_. That frees no segment, and gives LEAT_EINVAL below feature level 8.
+
+*leat_transfer* transfers leadership to
 _to_node_, or to the most up-to-date follower if that is 0. Any node forwards these requests to the
 log's leader, and waits for up to 3 s.
 

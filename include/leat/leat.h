@@ -311,10 +311,10 @@ struct leat_record {
     uint64_t time_ns;  /* log time, since 1970 */
 };
 
-/* Follows a log at `level`: sees what is committed there, in order, without gaps. Errors: EAGAIN
- * (the node is away, or too slow to answer: poll and try again), EINVAL, ENOLOG, EACCESS, ENOMEM,
- * EFORK, ECORRUPT, EIO, and what ended the client. While this node is still copying the log,
- * LEAT_FROM_END waits up to 5 s for the copy and then returns EAGAIN. */
+/* Follows a log at `level`, in order. Only Kafka's transactions leave gaps (leat/owner.h). Errors:
+ * EAGAIN (the node is away, or too slow to answer: poll and try again), EINVAL, ENOLOG, EACCESS,
+ * ENOMEM, EFORK, ECORRUPT, EIO, and what ended the client. While this node is still copying the
+ * log, LEAT_FROM_END waits up to 5 s for the copy and then returns EAGAIN. */
 LEAT_API int leat_reader_open(struct leat_client *client, uint32_t log, enum leat_from from,
                               uint64_t value, enum leat_ack level, struct leat_reader **ret_reader);
 /* Frees the reader, and the record that it gave last. To be called before leat_detach of its
@@ -323,14 +323,13 @@ LEAT_API void leat_reader_close(struct leat_reader *reader);
 
 /* The next record. Errors: EAGAIN (at the tail: nothing new, and never anything else), ENONODE
  * (there is more, but the node is away, starts again, or does not answer: a later call goes on when
- * it does), ETRIMMED (what comes next was
- * trimmed; the reader moves to the oldest held), EROLLBACK (records read at the replicated level
- * were rolled back; the reader moves to where it can go on; see leat_reader_offset), ENOLOG (the
- * log was deleted; what was not read ten seconds after that may be gone), ECLOSED, ECORRUPT, EIO.
- * Behind what lies in memory it asks the node for each segment, which may fetch or verify it:
- * that is waited for, two seconds at most, then EVERIFYING (there is more; call again). So is the
- * repair of damage that is met there, then ECORRUPT or EIO; a later call goes on when it is
- * repaired. */
+ * it does), ETRIMMED (what comes next was trimmed; the reader moves to the oldest held), EROLLBACK
+ * (records read at the replicated level were rolled back; the reader moves to where it can go on;
+ * see leat_reader_offset), ENOLOG (the log was deleted; what was not read ten seconds after that
+ * may be gone), ECLOSED, ECORRUPT, EIO. Behind what lies in memory it asks the node for each
+ * segment, which may fetch or verify it: that is waited for, two seconds at most, then EVERIFYING
+ * (there is more; call again). So is the repair of damage that is met there, then ECORRUPT or EIO;
+ * a later call goes on when it is repaired. */
 LEAT_API int leat_reader_next(struct leat_reader *reader, struct leat_record *ret_record);
 
 /* leat_reader_next, waiting up to timeout_ns at the tail; then LEAT_EDEADLINE, or LEAT_EVERIFYING
@@ -490,7 +489,8 @@ struct leat_log_info {
     /* If a restore or a forced recovery began that history, the records below fork_offset are those
      * of previous_history (0: not known). Otherwise these are 0 and UINT64_MAX. */
     uint64_t previous_history, fork_offset;
-    uint64_t reserved[3];
+    uint64_t start_offset; /* of the last trim with LEAT_TRIM_OFFSET */
+    uint64_t reserved[2];
 };
 
 /* Errors: ENOLOG, EACCESS, EAGAIN (not attached just now, and the log was not used before),
@@ -561,8 +561,9 @@ LEAT_API int leat_amnesia_accept(const char *socket, uint32_t log, char *explana
 LEAT_API int leat_trim(const char *socket, uint32_t log, uint64_t position, char *explanation,
                        size_t explanation_bytes);
 
-/* Added to leat_trim's `position` by libleat-service. A service's topics refuse other trims. */
-#define LEAT_TRIM_OWN (1ull << 63)
+/* Added to leat_trim's `position`. With the first it is an offset: see leat_status(3). */
+#define LEAT_TRIM_OFFSET (1ull << 61) /* no reader gets a record below it; frees no segment */
+#define LEAT_TRIM_OWN    (1ull << 63) /* by libleat-service, whose topics refuse other trims */
 
 /* Closes the session of `client`, a UUID as in leat_status_log's "session_rows". Any node may be
  * asked. Returns 0 once the committed log has no such session, also if it had none. A client that
@@ -594,9 +595,8 @@ LEAT_API int leat_restore_create(const char *socket, const struct leat_log_entry
                                  uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
                                  char *explanation, size_t explanation_bytes);
 
-/* Makes `offset` (below 2^63) the next offset of a log whose next offset is 0; otherwise the result
- * is LEAT_ECONDITION. Lower offsets read as trimmed. Call leat_cluster_upgrade first. Durable.
- * Waits and gives its own result, as leat_append. */
+/* Makes `offset` (below 2^63) the next offset of a log whose next offset is 0 (else ECONDITION).
+ * Lower ones read as trimmed. Call leat_cluster_upgrade first. Durable; waits as leat_append. */
 LEAT_API int leat_restore_origin(struct leat_client *client, uint32_t log, uint64_t offset,
                                  uint64_t timeout_ns, struct leat_result *result);
 

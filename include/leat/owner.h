@@ -34,8 +34,12 @@ LEAT_API int leat_batch_commit_owned(struct leat_client *client, uint64_t epoch,
 /* ---- stamps ----
  *
  * A record with LEAT_STAMP_TXN or LEAT_STAMP_SPLIT is provisional: a later record of its log says
- * whether it counts. Topic readers, consumers, groups and compaction wait for that verdict. They
- * skip markers and the records that do not count. A plain reader gets every record. */
+ * whether it counts. Readers, consumers, groups and compaction wait for that verdict. They skip
+ * markers and the records that do not count. */
+
+/* Added to the `level` of leat_reader_open: the reader gives those too, and waits for no verdict.
+ */
+#define LEAT_READ_UNCOMMITTED 1024u
 
 enum leat_stamp_flag {
     LEAT_STAMP_FIRST = 1, /* begins a producer's batch; has all fields but `decision` */

@@ -14,15 +14,17 @@
 
 /* ---- what a frame does to the replicated state ---- */
 
-static void log_apply_trim(struct node_log *log, const void *payload)
+static void log_apply_trim(struct node_log *log, const struct leat_frame *frame,
+                           const void *payload)
 {
     struct leat_trim_payload trim;
     memcpy(&trim, payload, sizeof(trim));
     /* B1: only when the next base is committed, which a base at or below this frame is */
-    if (trim.trim_pos <= log->committed.trim_pos || trim.trim_pos > log->applied.position ||
-        !at_segment_base(log, trim.trim_pos))
-        return;
-    log->committed.trim_pos = trim.trim_pos;
+    if (trim.trim_pos > log->committed.trim_pos && trim.trim_pos <= log->applied.position &&
+        at_segment_base(log, trim.trim_pos))
+        log->committed.trim_pos = trim.trim_pos;
+    if (frame->sequence > log->committed.start_offset)
+        log->committed.start_offset = frame->sequence;
     if (!log->boot)
         log_publish_first(log);
 }
@@ -172,7 +174,7 @@ bool log_apply_frame(struct node_worker *worker, struct node_log *log, uint64_t 
     case LEAT_FRAME_DECIDE:
         return log_apply_part(worker, log, position, frame, payload);
     case LEAT_FRAME_TRIM:
-        log_apply_trim(log, payload);
+        log_apply_trim(log, frame, payload);
         return true;
     case LEAT_FRAME_FENCE:
         return log_apply_fence(log, payload);

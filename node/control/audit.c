@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "base/layout/grants.h"
+#include "base/layout/trim.h"
 #include "base/text/json.h"
 #include "base/local/library_level.h"
 #include "control_private.h"
@@ -419,7 +420,8 @@ static void add_details(cJSON *line, const union leat_control_packet *request, u
              head->kind != LEAT_CONTROL_LOGS && head->kind != LEAT_CONTROL_ACTOR)
         leat_json_add_integer(line, "log", head->log_id);
     if (head->kind == LEAT_CONTROL_TRIM)
-        leat_json_add_integer(line, "position", head->position);
+        leat_json_add_integer(line, head->position & LEAT_TRIM_STARTS ? "offset" : "position",
+                              head->position & ~LEAT_TRIM_STARTS);
     if (head->kind == LEAT_CONTROL_TRANSFER)
         leat_json_add_integer(line, "target_node", head->node_id);
     if (head->kind == LEAT_CONTROL_SESSION_CLOSE) {

@@ -38,7 +38,7 @@ struct node_status_log {
     bool cache;
     bool has_leader_commit;   /* a follower has, in memory, all that its leader says is committed */
     uint64_t leader_commit_d; /* as last heard; commit_d stays below it while this copy is behind */
-    uint64_t local_start_pos, stored_end_pos, unstored_bytes;
+    uint64_t start_offset, local_start_pos, stored_end_pos, unstored_bytes;
     struct leat_core_counters core;
     struct node_log_counters log;
     uint32_t peer_count;

@@ -73,6 +73,7 @@ static void status_row_json(cJSON *object, const struct leat_catalogue_row *row)
 static void status_tier_json(cJSON *object, const struct node_status_log *log)
 {
     cJSON_AddBoolToObject(object, "cache", log->cache);
+    add(object, "start_offset", log->start_offset);
     add(object, "local_start", log->local_start_pos);
     add(object, "stored_end", log->stored_end_pos);
     add(object, "unstored_bytes", log->unstored_bytes);

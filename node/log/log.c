@@ -69,6 +69,8 @@ static void base_count(const struct node_log *log, const struct replicated_state
                         : LEAT_BASE_VERSION;
     if (leat_tier_is_used(&state->tier))
         head->version = LEAT_BASE_VERSION_TIER;
+    if (state->start_offset != 0)
+        head->version = LEAT_BASE_VERSION_START;
     head->session_count = (uint16_t)sessions->count;
     head->closed_count = (uint16_t)leat_sessions_closed_known(sessions);
     head->catalogue_count = log->id == 0 ? (uint16_t)catalogue->count : 0;
@@ -129,9 +131,11 @@ static uint32_t base_payload(struct node_log *log, const struct leat_chain *chai
                         rest + head->catalogue_count * sizeof(catalogue->rows[0]));
     if (leat_base_has_parts(head))
         leat_parts_store(state->parts, rest + sizeof(state->config));
-    if (head->version == LEAT_BASE_VERSION_TIER)
-        memcpy(rest + sizeof(state->config) + leat_base_txn_bytes(head), &state->tier,
-               sizeof(state->tier));
+    rest += sizeof(state->config) + leat_base_txn_bytes(head);
+    if (leat_base_has_tier(head))
+        memcpy(rest, &state->tier, sizeof(state->tier));
+    if (head->version == LEAT_BASE_VERSION_START)
+        memcpy(rest + sizeof(state->tier), &state->start_offset, sizeof(state->start_offset));
     return leat_base_payload_bytes(head);
 }
 
@@ -151,6 +155,7 @@ void log_load_base(struct node_log *log, const struct leat_chain *chain, const v
     log->committed.config = log_config_of_base(&base);
     log_use_config(log, &log->committed.config, chain->position);
     log->committed.trim_pos = base.head->trim_pos;
+    log->committed.start_offset = base.start_offset;
     log->committed.fence_epoch = base.head->fence_epoch;
     log->committed.owner_epoch = leat_base_owner_epoch(base.head);
     log->committed.tier = base.tier ? *base.tier : (struct leat_tier_payload){0};
@@ -180,9 +185,11 @@ static void log_note_tail(struct node_log *log, uint64_t position, const struct 
         int rc = leat_parts_apply(log->tail.parts, position, frame, payload);
         LEAT_ASSERT(rc == LEAT_OK); /* judged before it was sealed */
         log_note_parts(log);
-    } else if (leat_frame_type(frame) == LEAT_FRAME_TRIM)
+    } else if (leat_frame_type(frame) == LEAT_FRAME_TRIM) {
         memcpy(&log->tail.trim_pos, payload, sizeof(log->tail.trim_pos));
-    else if (leat_frame_type(frame) == LEAT_FRAME_FENCE)
+        if (frame->sequence > log->tail.start_offset)
+            log->tail.start_offset = frame->sequence;
+    } else if (leat_frame_type(frame) == LEAT_FRAME_FENCE)
         memcpy(&log->tail.fence_epoch, payload, sizeof(log->tail.fence_epoch));
     else if (leat_frame_claim(frame, payload) != 0)
         log->tail.owner_epoch = leat_frame_claim(frame, payload);
@@ -426,6 +433,7 @@ void log_rebuild_tail(struct node_log *log)
     log->parts = (struct log_parts){.votes = log->parts.votes};
     log_note_parts(log);
     log->tail.trim_pos = log->committed.trim_pos;
+    log->tail.start_offset = log->committed.start_offset;
     log->tail.fence_epoch = log->committed.fence_epoch;
     log->tail.config = log->committed.config;
     log->tail.owner_epoch = log->committed.owner_epoch;

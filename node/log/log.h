@@ -167,6 +167,7 @@ struct replicated_state {
     struct leat_sessions *sessions;
     struct leat_parts *parts;
     uint64_t trim_pos;
+    uint64_t start_offset;
     uint64_t fence_epoch; /* writers of a lower epoch are shut out */
     struct leat_log_config config;
     uint64_t owner_epoch;
@@ -376,7 +377,8 @@ int node_arena_directory(const char *directory, const struct leat_uuid *node, ch
 int node_arena_open(struct node_arena *arena, const char *directory, const struct leat_uuid *node,
                     const struct leat_storage_log_info *info, const struct leat_uuid *boot,
                     bool *ret_valid, char *error, unsigned error_bytes);
-/* H4: the copy gets the header and the path, and the two change places. False: errno says why not. */
+/* H4: the copy gets the header and the path, and the two change places. False: errno says why not.
+ */
 bool node_arena_exchange(struct node_arena *arena, struct node_arena *other);
 /* Begins a new arena in the file: all state dropped, a new id. */
 void node_arena_reset(struct node_arena *arena, const struct leat_storage_log_info *info,

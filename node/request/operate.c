@@ -70,6 +70,35 @@ static int operate_close_segment(struct node_log *log, uint64_t position)
     return LEAT_EAGAIN;
 }
 
+/* TR1. The node that was asked has checked the feature level, which this one may learn later. */
+static int operate_start(struct node_log *log, uint32_t uid, uint64_t offset,
+                         struct node_command *command)
+{
+    char user[LOG_USER_NAME_BYTES];
+    const struct leat_trim_payload trim = {.trim_pos = log->tail.trim_pos};
+    if (!log_rules(log) || !log_has_level(log, LEAT_FEATURE_LEVEL_START_OFFSET))
+        return LEAT_EAGAIN;
+    if (log->id == 0 || log->service_flag != 0)
+        return command_explain(command, LEAT_EINVAL, "log %u is trimmed only by whole segments",
+                               log->id);
+    if (offset > log->applied.next_offset)
+        return offset <= log->chain.next_offset
+                   ? LEAT_EAGAIN
+                   : command_explain(command, LEAT_EINVAL,
+                                     "offset %lu is beyond the end of log %u, which is %lu",
+                                     (unsigned long)offset, log->id,
+                                     (unsigned long)log->applied.next_offset);
+    if (offset > log->tail.start_offset) {
+        int rc = log_append(log, LEAT_FRAME_TRIM, 0, offset, &trim, sizeof(trim));
+        if (rc != LEAT_OK)
+            return rc;
+        logger_line(log->env->out, LEAT_LOG_INFO, "log %u: trimmed to offset %lu, by %s", log->id,
+                    (unsigned long)offset, log_user_name(uid, user));
+    }
+    return command_explain(command, offset <= log->committed.start_offset ? LEAT_OK : LEAT_EAGAIN,
+                           "trims to offset %lu", (unsigned long)offset);
+}
+
 static int operate_trim(struct node_log *log, const struct leat_wire_operate *asked,
                         struct node_command *command)
 {
@@ -77,6 +106,8 @@ static int operate_trim(struct node_log *log, const struct leat_wire_operate *as
     struct leat_trim_payload trim = {.trim_pos = leat_segment_base(&log->shape, position)};
     if (!leat_core_may_append(&log->core))
         return LEAT_EAGAIN;
+    if (position / LEAT_TRIM_STARTS == 1)
+        return operate_start(log, asked->uid, position - LEAT_TRIM_STARTS, command);
     if (position / LEAT_TRIM_CLOSES == 1 && position - LEAT_TRIM_CLOSES < log->chain.position)
         return operate_close_segment(log, position - LEAT_TRIM_CLOSES);
     if (position > log->core.commit_d) {
@@ -165,9 +196,15 @@ static int operate_may_close(struct node_log *log, struct node_command *command)
         command->uid, log->id, log->access.rights.parts[0].owner_uid);
 }
 
-/* SV12 */
+/* SV12, and the feature level of TR1. */
 static int operate_may_trim(struct node_log *log, struct node_command *command)
 {
+    if ((command->position & ~TRIM_OWN) / LEAT_TRIM_STARTS == 1 &&
+        !log_has_level(log, LEAT_FEATURE_LEVEL_START_OFFSET))
+        return command_explain(
+            command, LEAT_EINVAL,
+            "a trim within a segment needs feature level %u: run 'leat node upgrade' first",
+            LEAT_FEATURE_LEVEL_START_OFFSET);
     if (log->service_flag == 0)
         return LEAT_OK;
     snprintf(command->text, command->text_bytes,
@@ -210,7 +247,8 @@ static int operate_give_up(struct node_wait *wait, int reason)
     if (leader == LEAT_CORE_NOBODY || (!commits && leader == log->core.config.self))
         return command_explain(command, LEAT_ENOTLEADER,
                                "log %u has no leader now: is a majority of the nodes up?", log->id);
-    if (command->kind == NODE_COMMAND_TRIM && parts->count > 0 &&
+    if (command->kind == NODE_COMMAND_TRIM && !(command->position & LEAT_TRIM_STARTS) &&
+        parts->count > 0 &&
         leat_parts_position(parts, parts->oldest) <
             leat_segment_base(&log->shape, command->position & ~TRIM_OWN))
         return command_explain(

@@ -9,6 +9,7 @@ from functools import partial
 
 from fixtures import (HERE, RELEASES, digest, leat, messages, read_log, record, records, restorable, run, set_boot_id,
                       unpack, unpack_backup, verify)
+import make_format15
 import members
 import test_owners as owners
 from cluster import Cluster, Node, check, run_tests
@@ -233,6 +234,21 @@ def split_is_found(cluster):
     check("(y): aborted, 1 record\n" in text and "transactions: 1 split" in text, text)
 
 
+def format15_opens(cluster):
+    def check_logs():
+        for log in "early", "late":
+            found = [row["offset"] for row in read_log(node, log)]
+            check(found == list(range(make_format15.START, make_format15.END)), f"log {log}: {found}")
+    unpack(cluster, HERE / "format15" / "cluster.tar.xz", arenas=False)
+    node, = start(cluster)
+    members.healthy(node)
+    check_logs()
+    for log in "early", "late":
+        leat(node, "log", "rm", log, "--yes")
+    leat(node, "restore", unpack_backup(cluster, "format15"))
+    check_logs()
+
+
 def backup1_restores(cluster):
     node, dest = cluster.start(), unpack_backup(cluster, "backup1")
     logs = json.loads((HERE / "backup1" / "logs.json").read_text(encoding="utf-8"))
@@ -332,5 +348,6 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("storage format 11's tiered log opens", format11_tier_opens, members.settings(0)),
     ("32 grants of storage format 13 stay", further_grants_open, members.settings(0)),
     ("a client node of storage format 13 rejoins", client_node_opens, members.settings(0)),
+    ("storage format 15 opens, and backup format 8 restores", format15_opens, make_format15.SETTINGS),
     ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc")),
     ("storage format 10 opens", format10_opens, members.settings(0))]))

@@ -140,7 +140,7 @@ def follow_changelog(books, hosts):
     first = hosts[0]
     first.shell("leat backup --verify /var/tmp/backup")
     first.shell("leat verify --transactions")
-    check("feature level 7" in first.shell("leat node upgrade").stdout, "the feature level")
+    check("feature level 8" in first.shell("leat node upgrade").stdout, "the feature level")
     check(kv(first, "SADD", "tags", "tea") == "1", "sets")
     first.shell("leat backup /var/tmp/later && leat backup --verify /var/tmp/later")
     if not books.variables["leat_kafka"]:

@@ -12,7 +12,8 @@ static const struct field leat_frame_fields[] = {
     F(leat_frame, time_ns, "log time in nanoseconds since 1970; never decreases"),
     F(leat_frame, session, "session table index + 1; 0: none"),
     F(leat_frame, term, "term"),
-    F(leat_frame, sequence, "per session and log, from 1; 0 without a session"),
+    F(leat_frame, sequence,
+      "per session and log, from 1; 0 without a session. TRIM: the new start offset, or 0"),
 };
 
 static const struct field leat_term_payload_fields[] = {
@@ -103,7 +104,7 @@ static const struct field leat_base_head_fields[] = {
     F(leat_base_head, feature_level, "version 5 of log 0; else zero"),
     F(leat_base_head, last_node_id,
       "likewise: the highest node id so far. Other logs: the owner epoch's high half"),
-    F(leat_base_head, part_count, "versions 6 and 8: rows of transactions; else zero"),
+    F(leat_base_head, part_count, "versions 6, 8 and 9: rows of transactions; else zero"),
     F(leat_base_head, bar_count, "likewise: bars"),
     F(leat_base_head, owner_epoch_low, "the owner epoch's low half"),
 };
@@ -271,6 +272,7 @@ static const struct field leat_arena_header_fields[] = {
     F(leat_arena_header, may_fold, "1: every client that has mapped the file knows fold"),
     F(leat_arena_header, history, "struct leat_arena_history"),
     F(leat_arena_header, readers, "struct leat_arena_readers"),
+    F(leat_arena_header, start_offset, "the records below it are deleted (TR1)"),
 };
 
 static const struct field leat_arena_readers_fields[] = {

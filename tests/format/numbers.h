@@ -268,6 +268,7 @@
     M("base frame with transactions", 0, LEAT_BASE_VERSION_PARTS)                                  \
     M("base frame with a digest", 0, LEAT_BASE_VERSION_DIGEST)                                     \
     M("base frame with a tier", 0, LEAT_BASE_VERSION_TIER)                                         \
+    M("base frame with a start offset", 0, LEAT_BASE_VERSION_START)                                \
     M("arena", LEAT_ARENA_MAGIC, LEAT_ARENA_VERSION)                                               \
     M("trace", LEAT_TRACE_MAGIC, LEAT_TRACE_VERSION)                                               \
     M("control socket and rings", LEAT_CONTROL_MAGIC, LEAT_CONTROL_VERSION)                        \

@@ -249,7 +249,7 @@ static void a_base_that_lies_is_refused(void **state)
     assert_int_equal(base_parse(sizeof(base)), 0);
     for (uint32_t bytes = 0; bytes < sizeof(base); bytes++)
         assert_int_not_equal(base_parse(bytes), 0);
-    base.head.version = LEAT_BASE_VERSION_TIER + 1;
+    base.head.version = LEAT_BASE_VERSION_START + 1;
     assert_int_equal(base_parse(sizeof(base)), LEAT_EVERSION);
     base_fill(SEGMENT);
     base.closed[LEAT_SESSIONS_CLOSED - 1].position = SEGMENT;

@@ -1,36 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * DeleteRecords stores the exact start offset, and then trims the whole segments below it (KF8).
+ * DeleteRecords stores the start offset in the state, and then in the log (KF8).
  */
 #include "api/request.h"
 #include "api/settings.h"
 
 #define HIGH_WATERMARK (-1)
-
-struct trim {
-    uint32_t log;
-    uint64_t offset; /* of the last record to delete */
-};
-
-static int segments_trim(void *context)
-{
-    const struct trim *trim = context;
-    struct leat_reader *reader = NULL;
-    struct leat_record record;
-    struct leat_log_info info;
-    int rc = leat_reader_open(kafka.client, trim->log, LEAT_FROM_OFFSET, trim->offset,
-                              LEAT_ACK_DURABLE, &reader);
-    if (rc == LEAT_OK) {
-        leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
-        rc = leat_reader_wait(reader, kafka_timeout_ns(), &record);
-    }
-    leat_reader_close(reader);
-    if (rc == LEAT_OK)
-        rc = leat_log_info(kafka.client, trim->log, &info);
-    if (rc == LEAT_OK && record.position >= info.begin_position + info.segment_bytes)
-        rc = leat_trim(gateway_socket(), trim->log, record.position, NULL, 0);
-    return rc == LEAT_ETRIMMED ? LEAT_OK : rc;
-}
 
 static bool topic_deletes(const struct leat_topic_info *topic)
 {
@@ -64,10 +39,9 @@ static enum kafka_error records_delete(struct request *request, const char *topi
     const struct partition_command command = {partition->key, owner->history, .offset = offset};
     if (request_command(request, COMMAND_START, &command).error)
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
-    /* Only a compaction may trim a compacted partition (CP1). */
-    if (offset > 0 && !is_compacted &&
-        wait_for_call(segments_trim, &(struct trim){partition->log, (uint64_t)offset - 1}) !=
-            LEAT_OK)
+    if (offset > 0 &&
+        request_call(request, deletion_apply,
+                     &(struct record_deletion){partition, (uint64_t)offset}) != LEAT_OK)
         return KAFKA_REQUEST_TIMED_OUT;
     *ret_start = offset;
     return KAFKA_OK;

@@ -178,7 +178,8 @@ static int reader_open(void *context)
 {
     struct owner *owner = context;
     int rc = leat_reader_open(kafka.client, owner->partition->log, LEAT_FROM_OFFSET,
-                              (uint64_t)owner->ledger->end, LEAT_ACK_DURABLE, &owner->reader);
+                              (uint64_t)owner->ledger->end,
+                              LEAT_ACK_DURABLE | LEAT_READ_UNCOMMITTED, &owner->reader);
     if (rc == LEAT_OK)
         leat_reader_keep_compressed(owner->reader, LEAT_KEEP_ALL);
     return rc;

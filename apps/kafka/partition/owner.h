@@ -35,6 +35,11 @@ struct tail {
     bool is_out;
 };
 
+struct record_deletion {
+    const struct partition *partition;
+    uint64_t offset; /* of the first record that stays */
+};
+
 struct owner {
     struct owner *prev, *next;
     struct partition *partition;
@@ -52,6 +57,7 @@ struct owner {
     int64_t trimmed;         /* the log lacks the offsets below */
     bool was_trimmed;        /* since then */
     bool start_is_lost;      /* the oldest segment is corrupt, so `trimmed` is only a lower bound */
+    struct record_deletion owed; /* that the state has, and the log lacks; offset 0: none */
     struct leat_call *start_call;
     int64_t start_retry_ms;
 
@@ -166,6 +172,8 @@ bool history_await(struct partition *partition, int64_t deadline_ms);
 
 /* ---- start.c ---- */
 
+/* A call: trims the log to that offset. Below feature level 8 it trims only whole segments. */
+int deletion_apply(void *deletion);
 void start_turn(struct owner *owner);
 /* A condition: `trimmed` is as exact as it can be, or the partition has no owner. */
 bool partition_knows_start(void *partition);

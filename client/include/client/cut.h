@@ -53,6 +53,11 @@ int cut_await(const struct client_cut *cut, struct leat_client *client, const st
 int cut_reader_open(struct leat_client *client, uint32_t log, uint64_t first_pos,
                     enum leat_from from, uint64_t value, struct leat_reader **ret_reader);
 
+/* The log's start offset at the cut (TR1). A later one could delete input whose output the cut
+ * lacks. */
+int cut_start_offset(const struct client_cut *cut, struct leat_client *client,
+                     const struct cut_log *log, uint64_t *ret_offset);
+
 /* A reader of a log's durable bytes as they are, also of those that a hold keeps. It serves only
  * the two functions below, and leat_reader_close(). The caller verifies the frames. */
 int cut_bytes_open(struct leat_client *client, uint32_t log, struct leat_log_shape *ret_shape,

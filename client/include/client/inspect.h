@@ -7,6 +7,13 @@
 #define LEAT_CLIENT_INSPECT_H
 
 #include "base/layout/frame.h"
+#include "leat/owner.h"
+
+/* A `level` of leat_reader_open, for who copies or compacts a log. The reader gives every record
+ * that the segments hold: also provisional ones, and those below the start offset (TR1). */
+#define CLIENT_READ_DELETED (1u << 30)
+#define CLIENT_READ_RAW                                                                            \
+    ((enum leat_ack)(LEAT_ACK_DURABLE | LEAT_READ_UNCOMMITTED | CLIENT_READ_DELETED))
 
 struct leat_reader;
 

@@ -219,6 +219,7 @@ bool node_arena_exchange(struct node_arena *arena, struct node_arena *other)
 {
     struct node_arena old = *arena;
     memcpy(other->header, old.header, offsetof(struct leat_arena_header, readers));
+    other->header->start_offset = old.header->start_offset;
     memcpy(other->hints, old.hints, leat_arena_hint_count(old.arena_bytes) * sizeof(*old.hints));
     if (other->is_copy && rename(other->path, old.path) != 0)
         return false;

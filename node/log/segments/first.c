@@ -30,6 +30,7 @@ void log_publish_first(struct node_log *log)
 {
     log_raise_first(log, log_is_cache(log) ? log->committed.trim_pos : first_of_replica(log));
     store_release(&log->arena.header->local_pos, log->committed.tier.local_start_pos);
+    store_release(&log->arena.header->start_offset, log->committed.start_offset);
 }
 
 /* LG3: a reader of an earlier release asks once for all of a segment that the arena lacks. */

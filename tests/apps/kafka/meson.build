@@ -38,7 +38,8 @@ foreach name, row : {'compressed': [[files('test_compressed.py'), 'cb5', 'cb3', 
 endforeach
 lag_survey = executable('lag_survey', 'lag_survey.c', include_directories: inc_leat, dependencies: [base_dep, lag_dep],
   link_with: libleat.get_static_lib())
-foreach name, programs : {'cut': kafka_depends, 'rules': kafka_depends, 'settings': kafka_depends,
+foreach name, programs : {'cut': kafka_depends, 'deleted': kafka_depends,
+    'rules': kafka_depends, 'settings': kafka_depends,
     'lag': [kafka_depends, lag_survey, leat_keeper, leat_grpc, leat_kv, leat_sql]}
   foreach stage : ['short', 'slow']
     test('apps kafka ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),

@@ -65,7 +65,7 @@ def readers_see_the_same_records(cluster: Cluster) -> None:
     for offset in 0, 1, 299, 301, 305:
         equal(whole.read(offset), plain.read(offset))
         equal(native(node, whole.topic, "--from", offset), native(node, plain.topic, "--from", offset))
-    equal(*(owner(node, "plain", 0, 300, name=each.topic) for each in (whole, plain)))
+    equal(*(owner(node, "all", 0, 300, name=each.topic) for each in (whole, plain)))
     equal(owner(node, "feed", name=whole.topic), [str(each.offset) for each in plain.read()])
     for kind in "--consumer", "--group":
         equal([row for _ in range(2) for row in native(node, whole.topic, kind, kind[2], "--count", 100)],

@@ -140,7 +140,7 @@ static void *operator_main(void *context)
 void operator_wish(enum operator_wish kind, unsigned node, uint32_t log, uint64_t argument)
 {
     struct wish *wish = sim_new(sizeof(*wish));
-    if (kind == OPERATOR_TRIM)
+    if (kind == OPERATOR_TRIM && argument < LEAT_TRIM_OFFSET)
         check_trim_asked(log, argument);
     creating += kind == OPERATOR_CREATE_LOGS;
     *wish = (struct wish){.wish = kind, .node = node, .log = log, .argument = argument};

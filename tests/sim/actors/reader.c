@@ -161,7 +161,17 @@ static void rest(struct follower *self, const struct leat_reader *reader, uint64
 static bool follow_once(struct follower *self, struct leat_reader *reader)
 {
     struct leat_record record;
+    const struct ledger_log *log = &ledger.logs[self->log];
+    bool knows_start = reader->arena && reader->arena->commit_d.value >= log->start_end_pos;
+    uint64_t start = knows_start ? log->start_offset : 0,
+             instance = knows_start ? reader->arena->instance.value : 0,
+             attaches = reader->attach_count;
     int rc = leat_reader_next(reader, &record);
+    if (rc == LEAT_OK && record.offset < start && reader->attach_count == attaches &&
+        reader->arena->instance.value == instance)
+        world_fail("TR1",
+                   "a reader of log %u on node %u is given offset %lu, and the log starts at %lu",
+                   self->log, self->node + 1, (unsigned long)record.offset, (unsigned long)start);
     if (rc == LEAT_EAGAIN && draw_clients_sleep())
         rc = sleep_reader_wait(reader, world_exponential(STREAM_SLEEP, 10 * SIM_MS), &record);
     rc = rc == LEAT_EDEADLINE ? LEAT_EAGAIN : rc;
@@ -378,6 +388,8 @@ static void read_log(struct leat_client *client, unsigned node, uint32_t log)
     uint64_t expected = check_first_offset(node, log);
     if (expected < ledger.logs[log].origin)
         expected = ledger.logs[log].origin;
+    if (expected < ledger.logs[log].start_offset)
+        expected = ledger.logs[log].start_offset;
     bool was_full = check_has_full_copy(node, log);
     while (moves && !draw.full_mirrors && check_has_full_copy(node, log))
         thread_sleep(SIM_S / 2); /* the reader opens when the mirror is gone */

@@ -81,6 +81,10 @@ static void truth_advance(unsigned node, struct truth *truth, const struct node_
             ledger_owned(log->id, begin, leat_frame_claim(frame, frame + 1));
         if (leat_frame_type(frame) == LEAT_FRAME_TRIM)
             check_trimmed(log->id, ((const struct leat_trim_payload *)(frame + 1))->trim_pos);
+        if (leat_frame_type(frame) == LEAT_FRAME_TRIM && frame->sequence != 0) {
+            ledger.logs[log->id].start_offset = frame->sequence;
+            ledger.logs[log->id].start_end_pos = end;
+        }
         if (leat_frame_type(frame) == LEAT_FRAME_BASE)
             check_base_time(log->id, begin, frame->time_ns);
         check_txn_frame(log->id, begin, frame);

@@ -10,7 +10,7 @@
 static struct prefix {
     struct leat_sessions sessions; /* never loaded, so all of it was seen */
     struct leat_parts parts;       /* likewise */
-    uint64_t trim_pos, fence_epoch;
+    uint64_t trim_pos, start_offset, fence_epoch;
     uint64_t owner_epoch;
     struct leat_tier_payload tier;
 } prefixes[LEDGER_LOGS_MAX];
@@ -21,7 +21,7 @@ void check_base_begin(void)
         leat_sessions_init(&prefixes[i].sessions);
         leat_parts_load(&prefixes[i].parts, &(struct leat_base){0});
         prefixes[i].trim_pos = prefixes[i].fence_epoch = 0;
-        prefixes[i].owner_epoch = 0;
+        prefixes[i].owner_epoch = prefixes[i].start_offset = 0;
         prefixes[i].tier = (struct leat_tier_payload){0};
     }
 }
@@ -45,7 +45,7 @@ static bool base_is_of(const struct leat_base *base, const struct prefix *prefix
     leat_sessions_list(&prefix->sessions, rows);
     leat_sessions_list_closed(&prefix->sessions, closed);
     return base_parts_are_of(base, &prefix->parts) && head->trim_pos == prefix->trim_pos &&
-           head->fence_epoch == prefix->fence_epoch &&
+           base->start_offset == prefix->start_offset && head->fence_epoch == prefix->fence_epoch &&
            leat_base_owner_epoch(head) == prefix->owner_epoch &&
            memcmp(base->tier ? base->tier : &none, &prefix->tier, sizeof(none)) == 0 &&
            head->closed_unknown_pos == prefix->sessions.closed_unknown_pos &&
@@ -60,6 +60,8 @@ void check_base(unsigned node, uint32_t log, uint64_t position, const struct lea
     struct prefix *prefix = &prefixes[log];
     const void *payload = frame + 1;
     unsigned type = leat_frame_type(frame);
+    if (type == LEAT_FRAME_TRIM && frame->sequence != 0)
+        prefix->start_offset = frame->sequence;
     if (type == LEAT_FRAME_TRIM)
         prefix->trim_pos = ((const struct leat_trim_payload *)payload)->trim_pos;
     else if (type == LEAT_FRAME_FENCE)

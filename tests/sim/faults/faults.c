@@ -23,6 +23,7 @@
 #include "streams.h"
 #include "tiers.h"
 #include "starts.h"
+#include "leat/leat.h"
 
 /* A write that takes longer counts as stuck, and its leader goes: no disk that healed does that. */
 #define HEALED_JITTER_NS (200 * SIM_MS)
@@ -379,6 +380,8 @@ static void do_trim(void)
     uint64_t position = world_draw(STREAM_FAULTS, ledger.logs[log].acked_pos + 1);
     if (draw.txn_ppm > 0 && world_chance(STREAM_TXN, 500000))
         position = ledger.logs[log].acked_pos; /* TX10: rows lie near the end */
+    if (world_chance(STREAM_READS, 333333))
+        position = world_draw(STREAM_READS, ledger.logs[log].record_count + 1) | LEAT_TRIM_OFFSET;
     operator_wish(OPERATOR_TRIM, leader, log, position);
 }
 

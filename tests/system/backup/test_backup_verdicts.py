@@ -63,7 +63,7 @@ class Gateway:
 
     def stamps(self, partition):
         end = ask(self.node, "tail-position", f"t.{partition}")["next_offset"]
-        return [int(line.split()[1]) for line in owner(self.node, "plain", 0, end, partition=partition)]
+        return [int(line.split()[1]) for line in owner(self.node, "all", 0, end, partition=partition)]
 
 
 def decisions_bound_the_commits(cluster):

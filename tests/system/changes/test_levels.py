@@ -111,7 +111,7 @@ def old_clients_prevent_an_upgrade(cluster):
     with attach_as(three, "0.4"):
         run(two, "service", "create", "s", "--segment", "4MiB")
         check(level(two) == 6, "a new service raises the level no further than it needs")
-        check(ask(two, "node", "upgrade")["feature_level"] == 7, "the library of 0.4 reads every level")
+        check(ask(two, "node", "upgrade")["feature_level"] == 8, "the library of 0.4 reads every level")
         check("old_client" not in view(three)["nodes"][2], "the list does not name it")
 
 

@@ -133,8 +133,8 @@ def removes_itself(cluster):
 def changes_its_address(cluster):
     cluster.start()
     one, two, three = cluster.nodes
-    check(ask(one, "node", "upgrade")["feature_level"] == 7, "the level")
-    until(lambda: view(three)["feature_level"] == 7, "node 3 to learn the level")
+    check(ask(one, "node", "upgrade")["feature_level"] == 8, "the level")
+    until(lambda: view(three)["feature_level"] == 8, "node 3 to learn the level")
     load = Load([one])
     three.stop()
     new = address(cluster, 9)
@@ -330,14 +330,14 @@ def rolling_restart(cluster):
     """The procedure of an upgrade, at both feature levels. The clients stay attached."""
     cluster.start()
     load = Load(cluster.nodes, [1, create(cluster.nodes[0], "orders")])
-    for level in 1, 7:
+    for level in 1, 8:
         for node in cluster.nodes:
-            if level == 7:
+            if level == 8:
                 run(node, "node", "drain", node.id)
             node.restart()
             node.answer()
             healthy(node)
-            if level == 7:
+            if level == 8:
                 run(node, "node", "drain", node.id, "--end")
             load.advances()
         check(view(cluster.nodes[0])["feature_level"] == level, f"the level should be {level}")

@@ -79,8 +79,8 @@ def readers_heed_verdicts(cluster):
     same(owner(node, "read", 0, 0, 1, partition=1), ["LEAT_EINVAL"])
     put(node, record(FIRST, "k:a"), record(TXN, "k:b"), record(TXN, "k:X", 2), record(SPLIT, "k:Y"), record(VOID),
         record(ABORT, producer=2, decision=8), record(SPLIT, "k:c"), record(SPLIT | LAST, "k:d"))
-    same(owner(node, "plain", 0, 6), ["0 1 1 -3 5 7 0", "1 2 1 0 0 0 0", "2 2 2 0 0 0 0", "3 4 0 0 0 0 0",
-                                      "4 64 0 0 0 0 0", "5 32 2 -3 0 0 8"])
+    same(owner(node, "all", 0, 6), ["0 1 1 -3 5 7 0", "1 2 1 0 0 0 0", "2 2 2 0 0 0 0", "3 4 0 0 0 0 0",
+                                    "4 64 0 0 0 0 0", "5 32 2 -3 0 0 8"])
     same([line[0] for line in owner(node, "read", 1, 0, 8)], list("01267"))
     for source in ("t.0",), ("--topic", "t", "--consumer", "c"), ("--topic", "t", "--group", "g"):
         done = run(node, "tail", *source)
@@ -90,6 +90,7 @@ def readers_heed_verdicts(cluster):
     same(waiter.stdout.readline(), "waits 1\n")
     put(node, record(COMMIT))
     same([line[0] for line in waiter.stdout], list("167"))
+    same([line[0] for line in owner(node, "plain", 0, 9)], list("0167"))
     same(owner(node, "feed"), list("0167"))
     for count in range(1, 6):
         same(values(node, "-n", count), "abcd"[-count:])

@@ -9,6 +9,7 @@
  *   compressed COUNT BYTES   likewise, of the gzip bytes on its input, which nothing checks
  *   read FLAGS OFFSET END    prints each record's offset and stamp, and where it first waits
  *   plain OFFSET END         the same with a plain reader
+ *   all OFFSET END           the same with LEAT_READ_UNCOMMITTED
  *   feed                     prints the offsets that a bounded feed of the topic gives
  */
 #include <inttypes.h>
@@ -175,9 +176,10 @@ static void command_run(const char *name, const char *command, char **words)
         REPEAT(leat_partition_reader_open(topic, partition, number(words[1]),
                                           (uint32_t)number(words[0]), &lanes));
         records_print(lanes, leat_topic_reader_of(lanes, partition), number(words[2]));
-    } else if (strcmp(command, "plain") == 0) {
-        REPEAT(leat_reader_open(client, log, LEAT_FROM_OFFSET, number(words[0]), LEAT_ACK_DURABLE,
-                                &reader));
+    } else if (strcmp(command, "plain") == 0 || strcmp(command, "all") == 0) {
+        uint32_t flags = command[0] == 'a' ? LEAT_READ_UNCOMMITTED : 0;
+        REPEAT(leat_reader_open(client, log, LEAT_FROM_OFFSET, number(words[0]),
+                                LEAT_ACK_DURABLE | flags, &reader));
         records_print(NULL, reader, number(words[1]));
     } else {
         feed_print(name);

@@ -135,7 +135,7 @@ struct backup_plan {
     bool has_open_end;
     struct cut_log *cut; /* NULL: the pass has none. The rest is what backup_accept() stores */
     bool is_copied;
-    uint64_t oldest_offset;
+    uint64_t oldest_offset, start_offset;
     struct backup_chunk completion;
     struct backup_decisions decisions;
 };
@@ -156,6 +156,7 @@ struct backup_log {
     uint64_t copied_ns;     /* when end_offset was the log's end; 0: it was never copied whole */
     uint64_t first_offset;  /* of the span that ends at end_offset */
     uint64_t oldest_offset; /* the oldest that the cluster held at copied_ns */
+    uint64_t start_offset;  /* the records below it were deleted by then (TR1) */
     uint64_t end_offset;
     uint64_t next_offset;  /* behind the last chunk; may be above end_offset */
     uint64_t last_time_ns; /* of the record before next_offset */

@@ -33,7 +33,7 @@ static int reader_open(struct leat_client *client, uint32_t log, const struct cu
                        enum leat_from from, uint64_t value, struct leat_reader **ret_reader)
 {
     int rc = cut ? cut_reader_open(client, log, cut->row.start_pos, from, value, ret_reader)
-                 : leat_reader_open(client, log, from, value, LEAT_ACK_DURABLE, ret_reader);
+                 : leat_reader_open(client, log, from, value, CLIENT_READ_RAW, ret_reader);
     if (rc == LEAT_OK)
         leat_reader_keep_compressed(*ret_reader, RESTORE_KEEPS);
     return rc;
@@ -245,12 +245,13 @@ static int copy_records(struct copy *copy)
     return exit_code;
 }
 
-static int copy_fence(struct copy *copy)
+static int copy_state(struct copy *copy)
 {
     cJSON *state = NULL;
     int exit_code = cli_copy_state(copy->backup->common, copy->log->entry.log, &state);
     if (state)
         copy->log->fence_epoch = cli_json_number(state, "writer_epoch");
+    copy->log->plan.start_offset = cli_json_number(state, "start_offset");
     cJSON_Delete(state);
     return exit_code;
 }
@@ -301,6 +302,7 @@ static int copy_accept(struct copy *copy, uint64_t began_ns, uint64_t end_offset
     log->history = log->label.history;
     log->first_offset = first;
     log->oldest_offset = oldest;
+    log->start_offset = log->plan.start_offset;
     log->end_offset = end_offset;
     log->settled_offset = log->plan.began_ns != 0 ? log->plan.settled_offset : end_offset;
     log->has_open_end = log->plan.has_open_end;
@@ -399,6 +401,10 @@ static int copy_cut(struct copy *copy, struct leat_client *client)
     int exit_code =
         backup_read_result(copy->backup, log, cut_await(&copy->backup->cut, client, log->plan.cut));
     if (exit_code == CLI_OK)
+        exit_code = backup_read_result(
+            copy->backup, log,
+            cut_start_offset(&copy->backup->cut, client, log->plan.cut, &log->plan.start_offset));
+    if (exit_code == CLI_OK)
         exit_code = copy_range(copy, client);
     if (exit_code == CLI_OK)
         exit_code = completion_copy(copy->backup, log);
@@ -439,7 +445,7 @@ static int copy_attempt(struct copy *copy, struct leat_client *client, uint64_t 
     if (exit_code == CLI_OK)
         exit_code = copy_range(copy, client);
     if (exit_code == CLI_OK)
-        exit_code = copy_fence(copy);
+        exit_code = copy_state(copy);
     if (exit_code == CLI_OK)
         exit_code = copy_until(copy, client, is_planned ? log->plan.next_offset : copy->end_offset);
     if (exit_code == CLI_OK && !is_planned && log->plan.began_ns != 0 && log->has_parts)

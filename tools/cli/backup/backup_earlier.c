@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "backup/backup.h"
+#include "backup/restore_start.h"
 
 static const char *earlier_name(uint64_t number, char name[BACKUP_NAME_BYTES])
 {
@@ -54,6 +54,29 @@ int backup_earlier_choose(struct backup *backup, uint64_t number)
     int exit_code = earlier_load(backup, (uint32_t)number, &earlier);
     backup_free_logs(backup);
     *backup = earlier;
+    return exit_code;
+}
+
+int backup_earlier_starts(struct backup *backup, uint64_t until_ns)
+{
+    struct backup_log *end = backup->logs + backup->log_count;
+    bool has_starts = false;
+    for (struct backup_log *log = backup->logs; log < end; log++) {
+        has_starts |= log->start_offset != 0;
+        log->start_offset = log->copied_ns <= until_ns ? log->start_offset : 0;
+    }
+    int exit_code = CLI_OK;
+    for (uint32_t number = 1; has_starts && number <= backup->number && exit_code == CLI_OK;
+         number++) {
+        struct backup earlier;
+        exit_code = earlier_load(backup, number, &earlier);
+        for (struct backup_log *log = backup->logs; log < end && exit_code == CLI_OK; log++) {
+            const struct backup_log *then = backup_log_at(&earlier, log->entry.log);
+            if (then->copied_ns <= until_ns && then->start_offset > log->start_offset)
+                log->start_offset = then->start_offset;
+        }
+        backup_free_logs(&earlier);
+    }
     return exit_code;
 }
 

@@ -18,7 +18,8 @@
 #include "base/crc.h"
 #include "client/grants.h"
 
-#define MANIFEST_FORMAT     7u /* see backup_needs_level_7() */
+#define MANIFEST_FORMAT     8u /* with start offsets */
+#define FORMAT_WITH_RUNS    7u /* see backup_needs_level_7() */
 #define FORMAT_WITH_BATCHES 6u
 #define FORMAT_WITH_NUMBERS 5u
 #define FORMAT_WITH_LABELS  4u
@@ -46,6 +47,7 @@
     X("copied_ns", copied_ns)                                                                      \
     X("first_offset", first_offset)                                                                \
     X("oldest_offset", oldest_offset)                                                              \
+    X("start_offset", start_offset)                                                                \
     X("end_offset", end_offset)                                                                    \
     X("snapshot_offset", snapshot_offset)                                                          \
     X("settled_offset", settled_offset)                                                            \
@@ -282,17 +284,19 @@ int backup_save(const struct backup *backup, const char *name)
 {
     cJSON *root = cJSON_CreateObject();
     bool has_gaps = false, needs_labels = false, needs_numbers = false, needs_batches = false;
-    bool needs_newest = false;
+    bool needs_runs = false, has_starts = false;
     for (size_t i = 0; i < backup->log_count; i++) {
         has_gaps |= log_has_gaps(&backup->logs[i]);
-        needs_newest |= backup_needs_level_7(&backup->logs[i]);
+        has_starts |= backup->logs[i].start_offset != 0;
+        needs_runs |= backup_needs_level_7(&backup->logs[i]);
         needs_batches |=
             backup_service_flag(&backup->logs[i]) != 0 || backup->logs[i].has_compressed;
         needs_numbers |= log_needs_numbers(backup, &backup->logs[i]);
         needs_labels |= backup_needs_labels(&backup->logs[i]);
     }
     cli_add_number(root, "format",
-                   needs_newest    ? MANIFEST_FORMAT
+                   has_starts      ? MANIFEST_FORMAT
+                   : needs_runs    ? FORMAT_WITH_RUNS
                    : needs_batches ? FORMAT_WITH_BATCHES
                    : needs_numbers ? FORMAT_WITH_NUMBERS
                    : needs_labels  ? FORMAT_WITH_LABELS

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/inspect.h"
 #include "backup/backup.h"
 #include "backup/backup_plan.h"
 #include "common/leat_view.h"
@@ -58,7 +59,7 @@ static int log_scan(struct plan *plan, size_t index, struct leat_client *client,
     struct leat_txn_info info = {0};
     uint64_t part_end = 0;
     int rc = leat_reader_open(client, plan->backup->logs[index].entry.log, LEAT_FROM_OFFSET,
-                              plan->tails[index], LEAT_ACK_DURABLE, &reader);
+                              plan->tails[index], CLIENT_READ_RAW, &reader);
     if (rc == LEAT_OK)
         leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
     while (rc >= 0 && leat_reader_offset(reader) < end && !cli_interrupted) {

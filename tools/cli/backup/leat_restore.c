@@ -15,6 +15,7 @@
 #include "leat/admin.h"
 #include "log/leat_tier.h"
 #include "backup/restore_namesake.h"
+#include "backup/restore_start.h"
 #include "client/history.h"
 #include "base/compare.h"
 #include "base/layout/small_arenas.h"
@@ -142,6 +143,8 @@ static int restore_prepare(struct restore *restore)
         exit_code = cluster_look(restore);
     if (exit_code == CLI_OK && restore->has_until)
         exit_code = restore_select_at(backup, backup_has_names(&restore->names), restore->until_ns);
+    if (exit_code == CLI_OK && restore->has_until)
+        exit_code = backup_earlier_starts(backup, restore->until_ns);
     backup_labels_derive(backup);
     if (exit_code == CLI_OK)
         exit_code = backup_verify(backup);
@@ -154,6 +157,8 @@ static int restore_prepare(struct restore *restore)
     if (exit_code == CLI_OK)
         exit_code = restore_end_transactions(backup, restore->target.catalogue,
                                              restore->has_until ? &restore->until_ns : NULL);
+    if (exit_code == CLI_OK)
+        exit_code = restore_omit_deleted(backup);
     if (exit_code == CLI_OK)
         exit_code = backup_require_usable(backup);
     for (size_t i = 0; i < backup->log_count && restore->no_retention; i++) {
@@ -409,7 +414,9 @@ static int level_raise(struct restore *restore)
         was_packed |= log->was_packed;
         has_labels |= log->has_label && log->restored_id == 0;
         struct leat_grant grants[LEAT_ALLOW_GRANTS];
-        if (backup_needs_level_7(log) || needed == LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2)
+        if (log->start_offset != 0 || needed == LEAT_FEATURE_LEVEL_START_OFFSET)
+            needed = LEAT_FEATURE_LEVEL_START_OFFSET;
+        else if (backup_needs_level_7(log) || needed == LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2)
             needed = LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2;
         else if (backup_service_flag(log) || log->has_compressed ||
                  client_grants_of(&log->entry, &log->title, grants) > LEAT_LOG_GRANTS)
@@ -438,7 +445,8 @@ static int level_raise(struct restore *restore)
 
 static int log_refill(struct restore *restore, struct backup_log *log)
 {
-    return restore_refill(&restore->backup, log);
+    int exit_code = restore_refill(&restore->backup, log);
+    return exit_code == CLI_OK ? restore_start_offset(&restore->backup, log) : exit_code;
 }
 
 /* Puts the settings of the cluster's own logs back. With `removes_new`, the new logs are still

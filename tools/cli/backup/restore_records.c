@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/inspect.h"
 #include "backup/backup.h"
 #include "base/local/ring.h"
 #include "client/restore.h"
@@ -78,7 +79,7 @@ static int import_compare(struct import *import, uint64_t from)
     struct leat_record have;
     int exit_code = CLI_OK;
     int rc = leat_reader_open(import->client, import->log->restored_id, LEAT_FROM_OFFSET, from,
-                              LEAT_ACK_DURABLE, &reader);
+                              CLIENT_READ_RAW, &reader);
     if (rc == LEAT_OK)
         leat_reader_keep_compressed(reader, RESTORE_KEEPS);
     while (rc == LEAT_OK && exit_code == CLI_OK && chunks.offset < import->next_offset) {

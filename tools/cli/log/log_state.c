@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "backup/backup.h"
+#include "client/inspect.h"
 #include "base/compare.h"
 #include "base/system/now.h"
 #include "client/catalogue.h"
@@ -25,7 +26,7 @@ static enum content content_at_start(struct leat_client *client, uint32_t log)
     struct leat_reader *reader = NULL;
     struct leat_record record;
     enum content content = CONTENT_UNKNOWN;
-    int rc = leat_reader_open(client, log, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader);
+    int rc = leat_reader_open(client, log, LEAT_FROM_START, 0, CLIENT_READ_RAW, &reader);
     for (unsigned i = 0; rc == LEAT_OK && i < LOOKED_RECORDS && content != CONTENT_SERVICE; i++) {
         rc = leat_reader_next(reader, &record);
         if (rc == LEAT_OK)
@@ -43,7 +44,7 @@ static enum content content_at_end(struct leat_client *client, uint32_t log)
     uint64_t end = 0;
     if (cli_ask_end(client, log, LEAT_ACK_DURABLE, NULL, &end) != LEAT_OK ||
         leat_reader_open(client, log, LEAT_FROM_OFFSET, end - least(end, LOOKED_RECORDS),
-                         LEAT_ACK_DURABLE, &reader) != LEAT_OK)
+                         CLIENT_READ_RAW, &reader) != LEAT_OK)
         return CONTENT_UNKNOWN;
     const uint64_t until_ns = leat_now_ns(CLOCK_MONOTONIC) + LOOK_NS;
     while (leat_reader_offset(reader) < end && content != CONTENT_SERVICE) {

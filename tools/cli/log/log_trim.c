@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/layout/trim.h"
+#include "client/inspect.h"
 #include "client/catalogue.h"
 #include "leat/owner.h"
 #include "service/commands.h"
@@ -18,11 +18,11 @@ static const char trim_help[] =
     "usage: leat log trim LOG (--position P | --offset N | --keep-bytes SIZE) [--json]\n"
     "                     [--force] [--socket PATH | --config FILE]\n"
     "\n"
-    "Deletes the oldest records of LOG on all nodes, in whole segments. Any node accepts the\n"
-    "request.\n"
+    "Deletes the oldest records of LOG on all nodes. Any node accepts the request. Disk space is\n"
+    "freed in whole segments.\n"
     "\n"
     "  --position P       the segments before the one with position P (see leat tail --json)\n"
-    "  --offset N         the segments before the one with record N\n"
+    "  --offset N         the records before record N\n"
     "  --keep-bytes SIZE  the segments before the newest SIZE bytes\n"
     "  --force            also trim the log of a service, a group, a consumer or a compacted\n"
     "                     topic, which can lose its state. A replicated service keeps the\n"
@@ -54,8 +54,8 @@ static int fail_beyond_copy(const struct cli_common *common, uint32_t log, uint6
 }
 
 /* The record's position; or `done`. */
-static int trim_by_offset(struct cli_common *common, uint32_t log, uint64_t offset,
-                          uint64_t *ret_position)
+static int position_find(struct cli_common *common, uint32_t log, uint64_t offset,
+                         uint64_t *ret_position)
 {
     struct leat_client *client;
     struct leat_reader *reader;
@@ -63,7 +63,7 @@ static int trim_by_offset(struct cli_common *common, uint32_t log, uint64_t offs
     int exit_code = cli_attach(common, &client);
     if (exit_code != CLI_OK)
         return exit_code;
-    int rc = leat_reader_open(client, log, LEAT_FROM_OFFSET, offset, LEAT_ACK_DURABLE, &reader);
+    int rc = leat_reader_open(client, log, LEAT_FROM_OFFSET, offset, CLIENT_READ_RAW, &reader);
     if (rc == LEAT_OK) {
         leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
         for (unsigned i = 0; i < TRIM_LOOKS && !cli_interrupted; i++) {
@@ -82,6 +82,22 @@ static int trim_by_offset(struct cli_common *common, uint32_t log, uint64_t offs
         return cli_fail_look(common, rc);
     *ret_position = record.position;
     return CLI_OK;
+}
+
+/* The segments go first, because only that works on a full disk. */
+static int trim_by_offset(struct cli_common *common, uint32_t log, uint64_t offset, bool force)
+{
+    char explanation[512] = "";
+    uint64_t position = 0;
+    int exit_code = position_find(common, log, offset, &position);
+    if (exit_code != CLI_OK || common->done ||
+        (force && cli_service_trim(common, log, position, &exit_code)))
+        return exit_code;
+    int rc = leat_trim(common->socket, log, position, explanation, sizeof(explanation));
+    if (rc == LEAT_OK && offset > 0)
+        rc = leat_trim(common->socket, log, offset | LEAT_TRIM_OFFSET, explanation,
+                       sizeof(explanation));
+    return cli_operated(common, rc, explanation);
 }
 
 /* Warns if whole segments keep more than twice the size that was asked for. */
@@ -104,7 +120,7 @@ static int trim_to(const struct cli_common *common, uint32_t log, uint64_t posit
 {
     char explanation[512] = "";
     int exit_code;
-    if (position >= LEAT_TRIM_CLOSES) /* the node would take the highest bits for flags */
+    if (position >= LEAT_TRIM_OFFSET) /* the node would take the highest bits for flags */
         return cli_fail(CLI_FAILED, LEAT_EINVAL,
                         "log trim: position %" PRIu64 " is not committed yet: see leat log info",
                         position);
@@ -177,10 +193,9 @@ int cli_trim(int count, char **arguments)
     exit_code = cli_only_log(&common, option, false, &log);
     if (exit_code == CLI_OK && !force)
         exit_code = cli_guard_trim(&common, log);
-    if (exit_code == CLI_OK && by_offset)
-        exit_code = trim_by_offset(&common, log, offset, &position);
-    if (exit_code != CLI_OK || common.done)
+    if (exit_code != CLI_OK)
         return exit_code;
-    return by_size ? trim_by_size(&common, log, keep_bytes, force)
-                   : trim_to(&common, log, position, force);
+    return by_offset ? trim_by_offset(&common, log, offset, force)
+           : by_size ? trim_by_size(&common, log, keep_bytes, force)
+                     : trim_to(&common, log, position, force);
 }

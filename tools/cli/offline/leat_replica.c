@@ -261,11 +261,25 @@ static void export_frame(void *context, uint64_t position, const struct leat_fra
     expansion_close(expansion);
 }
 
-/* The first walk finds the verdicts. The second reports any damage, after the intact records. */
+static void frame_survey(void *context, uint64_t position, const struct leat_frame *frame,
+                         const void *payload)
+{
+    struct exporting *job = context;
+    uint64_t start = leat_frame_type(frame) == LEAT_FRAME_TRIM ? frame->sequence
+                     : leat_frame_type(frame) == LEAT_FRAME_BASE
+                         ? leat_base_parts(payload).start_offset
+                         : 0;
+    if (job->from_offset < start) /* TR1 */
+        job->from_offset = start;
+    verdict_note(context, position, frame, payload);
+}
+
+/* The first walk finds the start offset and the verdicts. The second reports any damage, after the
+ * intact records. */
 static int export_run(const struct cli_common *common, uint32_t log, struct exporting *job)
 {
     char error[512] = "";
-    int rc = leat_replica_walk(common->operands[1], log, verdict_note, job, error, sizeof(error));
+    int rc = leat_replica_walk(common->operands[1], log, frame_survey, job, error, sizeof(error));
     if (job->lacks_memory)
         return replica_fail(common, LEAT_ENOMEM, "");
     if (rc == LEAT_EINUSE)

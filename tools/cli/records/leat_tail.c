@@ -127,7 +127,8 @@ static int tail_edge(const struct cli_common *common, struct tail_run *run, enum
     struct leat_reader *reader;
     struct leat_record record;
     int exit_code = CLI_OK;
-    int rc = leat_reader_open(run->client, run->log, from, 0, run->level, &reader);
+    int rc = leat_reader_open(run->client, run->log, from, 0, run->level | LEAT_READ_UNCOMMITTED,
+                              &reader);
     if (rc != LEAT_OK)
         return cli_fail_look(common, rc);
     leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
@@ -307,7 +308,6 @@ static int tail_read(const struct cli_common *common, struct tail_run *run)
                  : leat_reader_open(run->client, run->log, from, value, run->level, &reader);
     if (rc != LEAT_OK)
         return tail_bookmarks_refused(&run->bookmarks, rc);
-    reader_heed_verdicts(reader, 0);
     exit_code = tail_all(common, run, reader);
     if (!run->follow)
         cli_warn_if_undecided(common, reader, run->log);

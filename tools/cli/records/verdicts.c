@@ -22,7 +22,6 @@ static bool records_count(struct leat_client *client, uint32_t log, uint64_t beg
     int rc = leat_reader_open(client, log, LEAT_FROM_OFFSET, begin, LEAT_ACK_DURABLE, &reader);
     if (rc != LEAT_OK)
         return false;
-    reader_heed_verdicts(reader, 0);
     while ((rc == LEAT_OK || rc == LEAT_ETRIMMED || rc == LEAT_EMALFORMED) && tally->offset < end &&
            tally->count < most && !cli_interrupted) {
         rc = leat_reader_next(reader, &record);

@@ -90,7 +90,7 @@ static int log_read(struct check *check, struct checked_log *log)
 {
     struct leat_reader *reader;
     struct leat_record record;
-    int rc = leat_reader_open(check->client, log->entry->log, LEAT_FROM_START, 0, LEAT_ACK_DURABLE,
+    int rc = leat_reader_open(check->client, log->entry->log, LEAT_FROM_START, 0, CLIENT_READ_RAW,
                               &reader);
     if (rc != LEAT_OK)
         return rc;

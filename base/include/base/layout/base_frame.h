@@ -10,7 +10,8 @@
  * continues with the log's transaction parts (base/layout/txn.h). A log uses it while it has any.
  * Log 0 uses version 7 from feature level 4 on. That is version 5 without catalogue entries and
  * placements, and ends with their digest (LG1). Version 8 is version 6 and the payload of the last
- * TIER frame. Only a tiered log uses it.
+ * TIER frame. Only a tiered log uses it. Version 9 is version 8 and the start offset. Only a log
+ * that has one uses it.
  */
 #ifndef LEAT_BASE_BASE_FRAME_H
 #define LEAT_BASE_BASE_FRAME_H
@@ -30,6 +31,7 @@
 #define LEAT_BASE_VERSION_PARTS      6u
 #define LEAT_BASE_VERSION_DIGEST     7u
 #define LEAT_BASE_VERSION_TIER       8u
+#define LEAT_BASE_VERSION_START      9u
 
 #define LEAT_LOGS_MAX 16384u
 /* Of a cluster below feature level 4, and of a worker with the smallest journal. */
@@ -66,7 +68,7 @@ struct leat_base_head {
     uint64_t closed_unknown_pos; /* of the newest SESSION_CLOSE that is not listed; 0: all are */
     uint32_t feature_level;      /* version 5 of log 0; else 0 */
     uint32_t last_node_id;       /* likewise: the highest that was ever given */
-    uint16_t part_count;         /* versions 6 and 8; else 0 */
+    uint16_t part_count;         /* versions 6, 8 and 9; else 0 */
     uint16_t bar_count;          /* likewise */
     uint32_t owner_epoch_low;    /* its high half is `last_node_id`; log 0 has none */
 };
@@ -208,13 +210,19 @@ _Static_assert(LEAT_BASE_PAYLOAD_BYTES_MAX + LEAT_FRAME_HEADER_BYTES < LEAT_SEGM
 
 _Static_assert(sizeof(struct leat_base_txn) + LEAT_PARTS_BARRED * sizeof(struct leat_part_bar) +
                        LEAT_PARTS_MAX * sizeof(struct leat_part_row) +
-                       sizeof(struct leat_log_config) + sizeof(struct leat_tier_payload) <=
+                       sizeof(struct leat_log_config) + sizeof(struct leat_tier_payload) +
+                       sizeof(uint64_t) <=
                    LEAT_LOGS_FEW * LEAT_CATALOGUE_ROW_BYTES,
                "parts fit where log 0 has its catalogue");
 
+static inline bool leat_base_has_tier(const struct leat_base_head *head)
+{
+    return head->version == LEAT_BASE_VERSION_TIER || head->version == LEAT_BASE_VERSION_START;
+}
+
 static inline bool leat_base_has_parts(const struct leat_base_head *head)
 {
-    return head->version == LEAT_BASE_VERSION_PARTS || head->version == LEAT_BASE_VERSION_TIER;
+    return head->version == LEAT_BASE_VERSION_PARTS || leat_base_has_tier(head);
 }
 
 static inline bool leat_base_has_config(const struct leat_base_head *head)
@@ -241,9 +249,10 @@ static inline uint32_t leat_base_payload_bytes(const struct leat_base_head *head
                            head->catalogue_count * sizeof(struct leat_placement_row);
     if (head->version == LEAT_BASE_VERSION_DIGEST)
         membership_bytes += sizeof(struct leat_base_digest);
-    size_t tier_bytes =
-        head->version == LEAT_BASE_VERSION_TIER ? sizeof(struct leat_tier_payload) : 0;
-    return (uint32_t)(sizeof(*head) + membership_bytes + tier_bytes + leat_base_txn_bytes(head) +
+    size_t tier_bytes = leat_base_has_tier(head) ? sizeof(struct leat_tier_payload) : 0;
+    size_t start_bytes = head->version == LEAT_BASE_VERSION_START ? sizeof(uint64_t) : 0;
+    return (uint32_t)(sizeof(*head) + membership_bytes + tier_bytes + start_bytes +
+                      leat_base_txn_bytes(head) +
                       head->member_count * sizeof(struct leat_base_member) +
                       head->session_count * sizeof(struct leat_session_row) +
                       head->closed_count * sizeof(struct leat_session_closed) +
@@ -261,10 +270,11 @@ struct leat_base {
     const struct leat_node_row *nodes;           /* likewise, and in other logs than 0 */
     const struct leat_placement_row *placements; /* likewise */
     const struct leat_base_digest *digest;       /* NULL but in version 7 */
-    const struct leat_base_txn *txn;             /* NULL but in versions 6 and 8 */
+    const struct leat_base_txn *txn;             /* NULL but in versions 6, 8 and 9 */
     const struct leat_part_bar *bars;
     const struct leat_part_row *part_rows;
-    const struct leat_tier_payload *tier; /* NULL but in version 8 */
+    const struct leat_tier_payload *tier; /* NULL but in versions 8 and 9 */
+    uint64_t start_offset;                /* 0 but in version 9 */
 };
 
 /* Of a payload that leat_base_parse accepted. */
@@ -287,8 +297,10 @@ static inline struct leat_base leat_base_parts(const void *payload)
         base.txn = (const void *)(base.config + 1);
         base.bars = (const void *)(base.txn + 1);
         base.part_rows = (const void *)(base.bars + base.head->bar_count);
-        if (base.head->version == LEAT_BASE_VERSION_TIER)
+        if (leat_base_has_tier(base.head))
             base.tier = (const void *)(base.part_rows + base.head->part_count);
+        if (base.head->version == LEAT_BASE_VERSION_START)
+            base.start_offset = *(const uint64_t *)(const void *)(base.tier + 1);
     }
     return base;
 }

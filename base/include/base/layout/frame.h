@@ -122,6 +122,8 @@ struct leat_session_payload {
 };
 _Static_assert(sizeof(struct leat_session_payload) == 24, "no padding");
 
+/* The frame's `sequence`, unless 0, is the log's new start offset: no reader gets a record below it
+ * (TR1). Earlier releases' readers accept no other length of this payload. */
 struct leat_trim_payload {
     uint64_t trim_pos; /* a segment boundary: all below it may be unlinked */
 };

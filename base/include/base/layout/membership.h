@@ -18,7 +18,7 @@
 /* Level 1 writes what release 0.1.0 reads. Level 2 adds CONFIG and CLUSTER frames. Level 3 adds
  * transactions and keys. Level 4 adds labels and TOPIC frames. Level 7 adds runs and preferred
  * racks, and allows a service to take format 2, whose commands only nodes of that level stamp
- * (SV7). */
+ * (SV7). Level 8 adds a log's start offset. */
 #define LEAT_FEATURE_LEVEL_FIRST            1u
 #define LEAT_FEATURE_LEVEL_MEMBERSHIP       2u
 #define LEAT_FEATURE_LEVEL_TRANSACTIONS     3u
@@ -30,7 +30,8 @@
 #define LEAT_FEATURE_LEVEL_PREFERRED_RACKS  7u
 #define LEAT_FEATURE_LEVEL_STAND_INS        7u
 #define LEAT_FEATURE_LEVEL_INVOKE           7u
-#define LEAT_FEATURE_LEVEL_MAX              LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2
+#define LEAT_FEATURE_LEVEL_START_OFFSET     8u
+#define LEAT_FEATURE_LEVEL_MAX              8u
 
 /* A replica's name is the placement version that added it (MB6). A mirror is a copy for the clients
  * of one node: it follows the leader, never votes, and is in no configuration. */

@@ -127,6 +127,7 @@ struct leat_arena_header {
     struct leat_arena_word may_fold; /* 1: every client that has mapped the file knows `fold` */
     struct leat_arena_history history;
     struct leat_arena_readers readers;
+    struct leat_arena_word start_offset; /* the records below it are deleted (TR1) */
 };
 _Static_assert(offsetof(struct leat_arena_header, published_end) == 128, "own cache lines");
 _Static_assert(sizeof(struct leat_arena_header) <= LEAT_ARENA_HEADER_BYTES, "one page");
