@@ -46,7 +46,7 @@ static struct leat_service *service_find(const struct leat_host *host, uint32_t 
 static bool options_are_legal(const struct leat_service_options *options)
 {
     const struct leat_machine *machine = options->machine;
-    for (unsigned i = 0; i < sizeof(options->reserved) / sizeof(options->reserved[0]); i++) {
+    for (unsigned i = 1; i < sizeof(options->reserved) / sizeof(options->reserved[0]); i++) {
         if (options->reserved[i] != 0)
             return false;
     }

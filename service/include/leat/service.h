@@ -71,9 +71,11 @@ struct leat_service_options {
     void *context;
     const struct leat_service_mark *resume; /* of the state at hand; NULL: the state is empty */
     uint64_t timeout_ns;                    /* of an append or a read; 0: 10 s */
-    uint64_t snapshot_bytes;    /* the least log growth between two snapshots; 0: 64 MiB */
-    uint64_t append_timeout_ns; /* of an append, in place of timeout_ns; 0: that one */
-    uint64_t reserved[3];       /* zero */
+    uint64_t snapshot_bytes; /* the least log growth between two snapshots; 0: 64 MiB */
+    union {
+        uint64_t reserved[4];       /* zero, but for the first */
+        uint64_t append_timeout_ns; /* of an append, in place of timeout_ns; 0: that one */
+    };
 };
 
 struct leat_service_info {
