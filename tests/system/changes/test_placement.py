@@ -56,7 +56,6 @@ def commands_without_a_copy(cluster):
     for words in ("status", "orders"), ("session", "ls", "orders"):
         refused(other, *words, saying=["no copy", f"({holder.id})"])
     refused(other, "damage", "accept", "orders", saying=["no replica"])
-    run(other, "log", "configure", "orders", "--retention-age", "1d")
     run(other, "health")
     check(other.state(log) is None and not has_files(other, log), "a listing made a mirror")
 
@@ -65,6 +64,7 @@ def commands_without_a_copy(cluster):
         return run(other, *words, **options).stdout
     check(without_mirror("tail", "orders") == data, "a new mirror's records")
     check(without_mirror("tail", "orders", "-n", 1) == data[-1001:], "a new mirror's last record")
+    without_mirror("log", "configure", "orders", "--retention-age", "1d")
     without_mirror("append", "--log", "orders", "--if-offset", 5000, data=b"last\n")
     without_mirror("log", "trim", "orders", "--keep-bytes", "2MiB")
     until(lambda: holder.now(log)["base"] > 0, "the trim")

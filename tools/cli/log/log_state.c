@@ -36,15 +36,17 @@ static enum content content_at_start(struct leat_client *client, uint32_t log)
     return content;
 }
 
-static enum content content_at_end(struct leat_client *client, uint32_t log)
+static enum content content_at_end(struct leat_client *client, uint32_t log, int *error)
 {
     struct leat_reader *reader = NULL;
     struct leat_record record;
     enum content content = CONTENT_EMPTY;
     uint64_t end = 0;
-    if (cli_ask_end(client, log, LEAT_ACK_DURABLE, NULL, &end) != LEAT_OK ||
-        leat_reader_open(client, log, LEAT_FROM_OFFSET, end - least(end, LOOKED_RECORDS),
-                         CLIENT_READ_RAW, &reader) != LEAT_OK)
+    *error = cli_ask_end(client, log, LEAT_ACK_DURABLE, NULL, &end);
+    if (*error == LEAT_OK)
+        *error = leat_reader_open(client, log, LEAT_FROM_OFFSET, end - least(end, LOOKED_RECORDS),
+                                  CLIENT_READ_RAW, &reader);
+    if (*error != LEAT_OK)
         return CONTENT_UNKNOWN;
     const uint64_t until_ns = leat_now_ns(CLOCK_MONOTONIC) + LOOK_NS;
     while (leat_reader_offset(reader) < end && content != CONTENT_SERVICE) {
@@ -53,6 +55,7 @@ static enum content content_at_end(struct leat_client *client, uint32_t log)
         if (rc == LEAT_OK) {
             content = backup_is_service_record(&record) ? CONTENT_SERVICE : CONTENT_PLAIN;
         } else if (!may_pass || cli_interrupted || leat_now_ns(CLOCK_MONOTONIC) > until_ns) {
+            *error = rc;
             content = content == CONTENT_EMPTY ? CONTENT_UNKNOWN : content;
             break;
         }
@@ -61,8 +64,9 @@ static enum content content_at_end(struct leat_client *client, uint32_t log)
     return content;
 }
 
-/* A mirror reads only the end, because it needs the disk space that a trim is to free. */
-static enum content content_of(const struct cli_common *common, uint32_t log)
+/* A mirror reads only the end, because it needs the disk space that a trim is to free. `error`
+ * says why the content is unknown. */
+static enum content content_of(const struct cli_common *common, uint32_t log, int *error)
 {
     const struct leat_options options = {
         .socket = common->socket, .ring_bytes = 64u << 10, .in_flight_max = 64};
@@ -71,12 +75,12 @@ static enum content content_of(const struct cli_common *common, uint32_t log)
     bool has_replica =
         cli_copy_state(common, log, &copy) == CLI_OK && copy && !cli_json_number(copy, "mirror");
     cJSON_Delete(copy);
-    if (leat_attach(&options, &client) != LEAT_OK)
+    if ((*error = leat_attach(&options, &client)) != LEAT_OK)
         return CONTENT_UNKNOWN;
     CLIENT_KEEP_DEADLINE(cli_deadline_ns(common));
     enum content content = has_replica ? content_at_start(client, log) : CONTENT_UNKNOWN;
     if (content == CONTENT_UNKNOWN)
-        content = content_at_end(client, log);
+        content = content_at_end(client, log, error);
     leat_detach(client);
     return content;
 }
@@ -94,8 +98,8 @@ static bool is_compacted(const struct leat_label_row *label)
 }
 
 /* What a trim would do to the log's state. NULL: it holds none. */
-static const char *harm_of(const struct cli_common *common, const struct leat_log_entry *entry,
-                           const struct leat_label_row *label)
+static const char *harm_of(const struct leat_log_entry *entry, const struct leat_label_row *label,
+                           enum content content)
 {
     /* Only a compaction may trim such a log, after its manifest is durable (CP1). */
     if (is_compacted(label))
@@ -103,16 +107,10 @@ static const char *harm_of(const struct cli_common *common, const struct leat_lo
     if (label->role == LEAT_LABEL_GROUP || label->role == LEAT_LABEL_CONSUMER)
         return "holds the offsets of a group or a consumer, and a trim can lose them: the log "
                "limits its own size";
-    enum content content = label->role == LEAT_LABEL_SERVICE ? CONTENT_SERVICE
-                           : label->role == LEAT_LABEL_PLAIN && entry->log != 0
-                               ? content_of(common, entry->log)
-                               : CONTENT_PLAIN;
-    if (content == CONTENT_SERVICE || (content != CONTENT_PLAIN && has_name_of_service(entry)))
+    if (label->role == LEAT_LABEL_SERVICE || content == CONTENT_SERVICE ||
+        (content != CONTENT_PLAIN && has_name_of_service(entry)))
         return "holds the state of a service, and a trim can make all of it unreadable: the "
                "service trims the log after each snapshot";
-    if (content == CONTENT_UNKNOWN)
-        return "may hold the state of a service, and this node cannot read it to find out: see "
-               "leat health, or use a node that has a replica";
     return NULL;
 }
 
@@ -126,13 +124,24 @@ static int guard(const struct cli_common *common, uint32_t log, bool is_retentio
         const struct leat_label_row *label = &catalogue->labels[row];
         /* The node refuses that itself, with or without --force. */
         bool is_refused = is_retention && is_compacted(label);
-        const char *harm = is_refused ? NULL : harm_of(common, &catalogue->entries[row], label);
+        enum content content = label->role == LEAT_LABEL_PLAIN && log != 0
+                                   ? content_of(common, log, &rc)
+                                   : CONTENT_PLAIN;
+        const char *harm = is_refused ? NULL : harm_of(&catalogue->entries[row], label, content);
         if (is_retention && label->role == LEAT_LABEL_SERVICE)
             harm = "holds the state of a service: it takes no age limit, and a size limit that is "
                    "too low stops its writes";
         if (harm)
             exit_code = cli_fail(CLI_FAILED, LEAT_EINVAL, "%s: log '%s' %s; --force overrides this",
                                  common->name, catalogue->entries[row].name, harm);
+        else if (content == CONTENT_UNKNOWN && (rc == LEAT_ENOLEADER || rc == LEAT_ENONODE))
+            exit_code = cli_fail_look(common, rc); /* --force would not help */
+        else if (content == CONTENT_UNKNOWN)
+            exit_code = cli_fail(CLI_FAILED, rc,
+                                 "%s: cannot read log '%s' to tell whether it holds the state of a "
+                                 "service: %s%s; --force overrides this",
+                                 common->name, catalogue->entries[row].name, leat_error_text(rc),
+                                 cli_advice(rc));
     }
     free(catalogue);
     return exit_code;
