@@ -86,7 +86,8 @@ across a restart of the node.
 	Each record of the input is a key, _SEP_ and a value; or every record gets _KEY_; and every
 	record gets up to eight headers. *\\t* means a tab. A record without _SEP_ stops the command,
 	unless it is a blank line. So does a line with a CR in it, or with a quoted field that _SEP_ or the
-	line's end would split. Quotes are a part of the key or the value. A byte order mark before a line's key
+	line's end would split. With a comma or a semicolon as _SEP_, every quoted field does, and otherwise
+	quotes are data. A byte order mark before a line's key
 	is dropped. The value keeps its line ending.
 
 *--null* _MARK_, *--create-time* _TIME_

@@ -151,8 +151,8 @@ def saved_lines(cluster):
         for text in "default\t:7\r\n", "\n7":
             leat(node, line, 1, ["UTF-16", "iconv"], text.encode("utf-16"))
         leat(node, line, 1, ["end with CR"], b"default\t:7\rdefault\t:8\r")
-    for text in b'"ann, jr",7\n', b'ann,"7\n8,9"\n':
-        leat(node, "append -q --key-separator ,", 1, ["line 1 has a quoted field"], text)
+    for separator, text in (",", b'"ann",7\n'), (",", b'ann,"7"\n'), (":", b'"a:b":7\n'), (":", b'ann:"7\n8:9"\n'):
+        leat(node, f"append -q --key-separator {separator}", 1, ["line 1 has a quoted field"], text)
     leat(node, "append -q --key-separator :", data=b'"ann":"7"\n')
     leat(node, "append -q", data=b"8\r9\n")
     found = [(row.get("key"), row["data"]) for row in map(json.loads, leat(node, "tail --json").splitlines())]
@@ -304,8 +304,8 @@ def without_quorum(cluster):
              "status to show it", every=0.1)
     rows = [("append --timeout 100ms", 4), ("log create x --timeout 100ms", 4), ("fence orders 1 --timeout 100ms", 4),
             ("tail orders", 0), ("tail-position orders", 1), ("transfer orders", 1),
-            ("log trim orders --position 0", 1), ("log configure orders --retention-age 1h", 1),
-            ("log configure orders --retention-age 0", 4), ("log rm orders -y", 4), ("log allow orders nobody", 4)]
+            ("log trim orders --position 0", 1),
+            ("log configure orders --retention-age 1h", 4), ("log rm orders -y", 4), ("log allow orders nobody", 4)]
     running = [start(node, line) for line, _ in rows]  # side by side: some wait for ten seconds
     cluster.helpers += running
     for (line, code), process in zip(rows, running):

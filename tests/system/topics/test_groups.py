@@ -109,6 +109,16 @@ def offsets_are_reset(cluster):
     check(consume(node) == list(range(21)), "a deleted group starts again")
 
 
+def an_unread_group_is_not_deleted(cluster):
+    cluster.start()
+    one, _, three = cluster.nodes
+    topic(one, "t", 1)
+    consume(one)
+    move(one, group(one)["log"], [3])
+    three.kill()
+    refused(one, "group", "rm", "g", saying=["cannot tell whether group 'g' has members", "--force"])
+
+
 def a_group_survives(cluster):
     """A move, a restore and a forced recovery."""
     cluster.start()
@@ -211,6 +221,7 @@ TESTS = [
     ("members share a topic while it grows", members_share_a_topic, settings(1)),
     ("a paused or dead member loses its partitions", a_paused_member_is_replaced, settings(1)),
     ("a group's offsets are reset", offsets_are_reset, settings(1)),
+    ("a group that cannot be read is not deleted", an_unread_group_is_not_deleted, settings()),
     ("a group survives a move, a restore and a recovery", a_group_survives, settings()),
     ("four members copy a growing topic exactly once", exactly_once, settings()),
 ]

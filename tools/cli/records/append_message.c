@@ -70,14 +70,19 @@ static bool is_null_mark(const struct append_run *run, const char *value, size_t
            memcmp(value, run->null_mark, length) == 0;
 }
 
-/* CSV puts a field in quotes if it holds the separator or a line break. */
-static bool splits_quotes(const char *line, size_t key_bytes, const char *value, size_t value_bytes)
+/* CSV puts a field in quotes if it holds the separator or a line break, and some programs always.
+ * Beside other separators, whole quotes are data, as those of a JSON string. */
+static bool misreads_quotes(const char *separator, const char *line, size_t key_bytes,
+                            const char *value, size_t value_bytes)
 {
+    const bool is_key_quoted = key_bytes > 0 && line[0] == '"';
+    const bool is_value_quoted = value_bytes > 0 && value[0] == '"';
     size_t quotes = 0;
-    for (size_t i = 0; i < key_bytes && line[0] == '"'; i++)
+    if (strcmp(separator, ",") == 0 || strcmp(separator, ";") == 0)
+        return is_key_quoted || is_value_quoted;
+    for (size_t i = 0; i < key_bytes && is_key_quoted; i++)
         quotes += line[i] == '"';
-    return quotes % 2 == 1 ||
-           (value_bytes > 0 && value[0] == '"' && !memchr(value + 1, '"', value_bytes - 1));
+    return quotes % 2 == 1 || (is_value_quoted && !memchr(value + 1, '"', value_bytes - 1));
 }
 
 bool append_message_parse(struct append_run *run, size_t bytes)
@@ -98,11 +103,13 @@ bool append_message_parse(struct append_run *run, size_t bytes)
         run->message.key = input->record;
         run->message.key_length = (size_t)(separator - input->record);
         value_at = run->message.key_length + separator_bytes;
-        if (input->cut == CLI_LINES && splits_quotes(input->record, run->message.key_length,
-                                                     input->record + value_at, bytes - value_at)) {
+        if (input->cut == CLI_LINES &&
+            misreads_quotes(run->key_separator, input->record, run->message.key_length,
+                            input->record + value_at, bytes - value_at)) {
             (void)snprintf(input->broken, sizeof(input->broken),
-                           "%.250s: line %" PRIu64 " has a quoted field that --key-separator or "
-                           "the line's end would split: use another separator, or --from-json",
+                           "%.250s: line %" PRIu64
+                           " has a quoted field, and --key-separator does not read CSV: take the "
+                           "quotes out, or use --from-json",
                            input->name, input->record_count);
             return false;
         }
