@@ -86,13 +86,23 @@ static bool json_restore_digits(cJSON *item, const char **text) // NOLINT(misc-n
            json_make_raw(item, number, bytes);
 }
 
-cJSON *leat_json_parse(const char *text)
+static cJSON *json_parse(const char *text, bool is_whole)
 {
-    cJSON *root = cJSON_Parse(text);
+    cJSON *root = cJSON_ParseWithOpts(text, NULL, is_whole);
     if (!root || json_restore_digits(root, &text))
         return root;
     cJSON_Delete(root);
     return NULL;
+}
+
+cJSON *leat_json_parse(const char *text)
+{
+    return json_parse(text, false);
+}
+
+cJSON *leat_json_parse_whole(const char *text)
+{
+    return json_parse(text, true);
 }
 
 static bool json_is_long_integer(double value)

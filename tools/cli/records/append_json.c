@@ -173,14 +173,6 @@ static bool member_take(struct append_run *run, cJSON *member, struct field *key
            refuse(run, "has the member \"%.40s\", which leat tail --json gives no record", name);
 }
 
-/* cJSON would ignore whatever follows the first value. */
-static bool is_one_value(const char *line)
-{
-    cJSON *value = cJSON_ParseWithOpts(line, NULL, true);
-    cJSON_Delete(value);
-    return value != NULL;
-}
-
 bool append_json_parse(struct append_run *run, size_t bytes)
 {
     char *line = run->input.record;
@@ -190,9 +182,8 @@ bool append_json_parse(struct append_run *run, size_t bytes)
     run->partition = CLI_NO_PARTITION;
     run->message = (struct leat_envelope){.size = sizeof(run->message), .headers = headers};
     line[bytes] = 0;
-    if (strlen(line) == bytes && cli_is_utf8((const uint8_t *)line, bytes) && nuls_hide(line) &&
-        is_one_value(line))
-        run->object = leat_json_parse(line);
+    if (strlen(line) == bytes && cli_is_utf8((const uint8_t *)line, bytes) && nuls_hide(line))
+        run->object = leat_json_parse_whole(line);
     if (!run->object || !cJSON_IsObject(run->object))
         return refuse(run, "is not one JSON object in UTF-8, as leat tail --json prints them");
     for (cJSON *member = run->object->child; member; member = member->next) {

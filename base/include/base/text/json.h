@@ -19,6 +19,8 @@ void leat_json_add_integer(cJSON *object, const char *name, uint64_t value);
 bool leat_json_integer(const cJSON *item, uint64_t *ret_value);
 /* NULL: the text is not JSON, or memory is short. Read its integers with leat_json_integer(). */
 cJSON *leat_json_parse(const char *text);
+/* The same, but only white space may follow the value. */
+cJSON *leat_json_parse_whole(const char *text);
 /* One line, which the caller frees; NULL: memory is short. Long integers in the tree become raw
  * items. */
 char *leat_json_print(cJSON *root);
