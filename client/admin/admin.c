@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/layout/trim.h"
 #include "client_private.h"
 #include "include/client/catalogue.h"
 
@@ -147,7 +146,6 @@ int leat_trim(const char *socket, uint32_t log, uint64_t position, char *explana
 {
     struct leat_control_request request = client_request(LEAT_CONTROL_TRIM, log);
     request.position = position;
-    _Static_assert(LEAT_TRIM_OFFSET == LEAT_TRIM_STARTS, "the node's flag");
     return operate(socket, &request, explanation, explanation_bytes);
 }
 

@@ -40,8 +40,8 @@ def logins_are_named(cluster: Cluster) -> None:
     expect(node, action="leat-kafka delete_topics", result="refused", name="t", count=1, **BOB)
     expect(node, action="topic rm", result="ok", **ANN)
 
-    codes = [mariadb(sql, user, f"{verb} DATABASE shop") for user, verb in (("ann", "CREATE"), ("bob", "DROP"),
-                                                                             ("ann", "DROP"))]
+    codes = [mariadb(sql, user, f"{verb} DATABASE shop")
+             for user, verb in (("ann", "CREATE"), ("bob", "DROP"), ("ann", "DROP"))]
     check(codes == [0, 1, 0], f"{codes}")
     expect(node, action="leat-sql admin", result="refused", name="shop", **BOB)
     expect(node, action="log rm", result="ok", **ANN)

@@ -142,7 +142,8 @@ def kf22_a_restore_replaces_the_topic_that_a_client_has_created_again(cluster: C
         brokers("metadata", topics=[topic], may_create=True)
         equal(ask(node, "log", "info", f"{topic}.0")["retention_ns"], 0)
         brokers.leader(topic).append(b"acknowledged")
-        check(b"stop its Kafka producers" in run(node, "restore", backup, "--topic", topic, code=1).stderr, "the advice")
+        said = run(node, "restore", backup, "--topic", topic, code=1).stderr
+        check(b"stop its Kafka producers" in said, f"{said}")
         equal(brokers.leader(topic).append(b"more"), 1)
         scene.delete(topic)
         brokers("metadata", topics=[topic], may_create=True)

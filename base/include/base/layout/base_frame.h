@@ -299,7 +299,7 @@ static inline struct leat_base leat_base_parts(const void *payload)
         base.part_rows = (const void *)(base.bars + base.head->bar_count);
         if (leat_base_has_tier(base.head))
             base.tier = (const void *)(base.part_rows + base.head->part_count);
-        if (base.head->version == LEAT_BASE_VERSION_START)
+        if (base.tier && base.head->version == LEAT_BASE_VERSION_START)
             base.start_offset = *(const uint64_t *)(const void *)(base.tier + 1);
     }
     return base;
