@@ -269,7 +269,7 @@ static void frame_survey(void *context, uint64_t position, const struct leat_fra
                      : leat_frame_type(frame) == LEAT_FRAME_BASE
                          ? leat_base_parts(payload).start_offset
                          : 0;
-    if (job->from_offset < start) /* TR1 */
+    if (job->from_offset < start) /* deleted records are left out (TR1) */
         job->from_offset = start;
     verdict_note(context, position, frame, payload);
 }
