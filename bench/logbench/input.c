@@ -63,7 +63,8 @@ static int split(const char *path, struct input *input, size_t length)
         text[text_bytes] = 0;
         number++;
         if (text_bytes > 0)
-            input->lines[input->count++] = (struct input_line){text, text_bytes, number};
+            input->lines[input->count++] =
+                (struct input_line){text, text_bytes, number, strspn(text, " \t") == text_bytes};
     }
     return 0;
 }
@@ -116,7 +117,7 @@ static int filler_make(size_t size_bytes, struct input *input)
         return bench_fail("the command", LEAT_ENOMEM);
     memset(input->bytes, 'Z', size_bytes);
     input->bytes[size_bytes] = 0;
-    input->lines[0] = (struct input_line){input->bytes, size_bytes, 0};
+    input->lines[0] = (struct input_line){.text = input->bytes, .length = size_bytes};
     return 0;
 }
 
@@ -128,7 +129,7 @@ int input_commands(const struct bench_options *options, struct input *input)
     if (input_read(path, "a command on each line", input))
         return 1;
     for (struct input_line *line = input->lines; line < input->lines + input->count; line++) {
-        if (strspn(line->text, " \t") == line->length) {
+        if (line->is_blank) {
             (void)fprintf(stderr,
                           "logbench: %s:%zu: the line has only blanks: empty it, or give such a "
                           "command with --hex\n",

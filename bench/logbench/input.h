@@ -12,6 +12,7 @@ struct input_line {
     char *text; /* terminated */
     size_t length;
     size_t number; /* from 1; 0: it is from no file */
+    bool is_blank;
 };
 
 struct input {

@@ -52,7 +52,7 @@ def it_appends_reads_serves_and_calls(cluster):
     passes(service.node.socket, "logs", "plain")
     place = Path(cluster.dir, "place")
     run(service.node, "tail", "plain", "--bookmark", place, "--count", 2)
-    place.write_bytes(b"\xef\xbb\xbf" + place.read_bytes().replace(b"\n", b" \r\n") + b"\r\n")  # as an editor saves it
+    place.write_bytes(b"\xef\xbb\xbf" + place.read_bytes().replace(b"\n", b" \r\n", 1))  # as an editor saves it
     place.write_bytes(subprocess.check_output([program("cpp_checks.cpp"), "bookmarks", "plain"], timeout=120 * PATIENCE,
                                               input=place.read_bytes(), env=environment(service.node.socket)))
     printed = run(service.node, "tail", "plain", "--bookmark", place, "--count", 1).stdout

@@ -295,7 +295,8 @@ def only_operators_change_nodes(cluster):
     os.chmod(cluster.dir, 0o755)
     one = cluster.start()
     user = ("setpriv", "--reuid=65531", "--regid=65531", "--clear-groups")
-    for words in (("node", "add", address(cluster, 4)), ("node", "replace", 3), ("node", "remove", 3, "--fewer-replicas"),
+    for words in (("node", "add", address(cluster, 4)), ("node", "replace", 3),
+                  ("node", "remove", 3, "--fewer-replicas"),
                   ("node", "cancel", 3), ("node", "drain", 3), ("node", "upgrade"),
                   ("log", "move", 1, "--to", 1, "--fewer-replicas")):
         answer = ask(one, *words, code=1, enter=user)

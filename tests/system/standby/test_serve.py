@@ -291,7 +291,8 @@ def keys_are_updated(cluster):
     node, kinds = found(cluster), []
     with open(node.config, encoding="utf-8") as config:
         Path(node.config).write_text(config.read().replace(".key}", ".key, rekey: 1s}"), encoding="utf-8")
-    with contextlib.closing(Link(cluster.dir, 101, Server(node), on_message=lambda *facts: kinds.append(facts[4]))) as link:
+    link = Link(cluster.dir, 101, Server(node), on_message=lambda *facts: kinds.append(facts[4]))
+    with contextlib.closing(link):
         until(lambda: link.ask(TAKE) and KEY_UPDATE in kinds, "a new key")
         link.take()
 

@@ -94,15 +94,16 @@ def other_forms_refuse_to_drop_a_field(cluster):
     node, place = cluster.start(), os.path.join(cluster.dir, "place")
     rows = {"a key": {"key": "k"}, "headers": {"headers": [{"name": "n", "value": "v"}]},
             "a null value": {"data": None}, "a producer's time": {"create_time_ns": 1}}
-    run(node, "append", "--from-json", data=lines_of([{"data": "a\n"}, *({"data": "b\n"} | row for row in rows.values())]))
+    lines = lines_of([{"data": "a\n"}, *({"data": "b\n"} | row for row in rows.values())])
+    run(node, "append", "--from-json", data=lines)
     run(node, "append", data=b"no line")
     for offset, loss in enumerate(rows, 1):
         said = run(node, "tail", "--length-prefix", "--from", offset, code=1).stderr.decode()
         check(f"record {offset} has {loss}" in said and "--json" in said, said)
     for place_option in ("--bookmark", place), ("--consumer", "c"):
         same(run(node, "tail", "--length-prefix", *place_option, code=1).stdout, b"\2\0\0\0a\n")
-        check(1 in [json.loads(line)["offset"] for line in run(node, "tail", "--json", *place_option).stdout.splitlines()],
-              f"{place_option} has passed the refused record")
+        rest = map(json.loads, run(node, "tail", "--json", *place_option).stdout.splitlines())
+        check(1 in [row["offset"] for row in rest], f"{place_option} has passed the refused record")
     same(run(node, "tail", "--length-prefix", "--values-only", "--from", 1, "--count", 1).stdout, b"\2\0\0\0b\n")
     node.stop()
     for options in (), ("--length-prefix",):
