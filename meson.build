@@ -3,7 +3,7 @@
 # exactly the modules that its row of the module table allows.
 project('leat', 'c',
   # Between releases: the next one and "~dev", which dpkg and pkg-config sort before that release.
-  version: '0.6.0',
+  version: '0.7.0~dev',
   license: 'Apache-2.0',
   meson_version: '>=1.0.0',
   default_options: ['c_std=c2x', 'warning_level=2', 'buildtype=debugoptimized', 'b_ndebug=false'])

@@ -4,7 +4,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>leat</groupId>
   <artifactId>leat</artifactId>
-  <version>0.6.0</version>
+  <version>0.7.0-SNAPSHOT</version>
   <description>The client of Leat, a replicated log</description>
   <licenses>
     <license><name>Apache-2.0</name></license>
