@@ -67,6 +67,11 @@ void log_free(struct node_log *log)
     free(log);
 }
 
+void log_free_other_arena(struct node_log *log)
+{
+    fail_msg("log %u has no reader to revoke", log->id);
+}
+
 /* Of those that cannot, the even ones have no arena, and the odd ones no room on the disk. */
 static bool can_be_made(uint32_t log_id)
 {

@@ -104,7 +104,9 @@ void node_arena_reset(struct node_arena *arena, const struct leat_storage_log_in
     struct leat_arena_header *header = arena->header;
     uint64_t instance = header->instance.value; /* who still maps the file shall see another life */
     bool may_fold = header->may_fold.value != 0;
-    memset(header, 0, offsetof(struct leat_arena_header, readers)); /* they still have the file */
+    const struct leat_arena_readers readers = header->readers; /* they still have the file */
+    memset(header, 0, sizeof(*header));
+    header->readers = readers;
     header->may_fold.value = may_fold;
     header->instance.value = instance;
     header->version = LEAT_ARENA_VERSION;
@@ -218,8 +220,8 @@ static uint8_t *arena_ring(const struct node_arena *arena)
 bool node_arena_exchange(struct node_arena *arena, struct node_arena *other)
 {
     struct node_arena old = *arena;
-    memcpy(other->header, old.header, offsetof(struct leat_arena_header, readers));
-    other->header->start_offset = old.header->start_offset;
+    *other->header = *old.header;
+    other->header->readers = (struct leat_arena_readers){0};
     memcpy(other->hints, old.hints, leat_arena_hint_count(old.arena_bytes) * sizeof(*old.hints));
     if (other->is_copy && rename(other->path, old.path) != 0)
         return false;
