@@ -39,7 +39,7 @@
 #include "append/chain.h"
 #include "append/linger.h"
 #include "append/table.h"
-#include "base/local/arena.h"
+#include "connection/arena_header.h"
 #include "base/layout/base_frame.h"
 #include "base/layout/compressed.h"
 #include "base/local/control.h"
@@ -256,45 +256,12 @@ static inline struct client_log *client_log_find(const struct leat_client *clien
     }
 }
 
-static inline uint64_t client_load(const uint64_t *word)
-{
-    return __atomic_load_n(word, __ATOMIC_ACQUIRE);
-}
-
-static inline bool client_arena_is_deleted(const struct leat_arena_header *arena)
-{
-    return __atomic_load_n(&arena->flags, __ATOMIC_ACQUIRE) & LEAT_ARENA_DELETED;
-}
-
-static inline bool client_arena_is_replaced(const struct leat_arena_header *arena)
-{
-    return __atomic_load_n(&arena->flags, __ATOMIC_ACQUIRE) & LEAT_ARENA_REPLACED;
-}
-
 /* False: the node may write to another file than this one, which was mapped in that attach. */
 static inline bool client_arena_is_current(const struct leat_client *client,
                                            const struct leat_arena_header *arena,
                                            uint64_t attach_count)
 {
     return attach_count == client->attach_count && !client_arena_is_replaced(arena);
-}
-
-/* Changes when a commit position, the leadership or the count of rollbacks does. */
-static inline uint64_t client_arena_version(const struct leat_arena_header *arena)
-{
-    return client_load(&arena->commit_d.value) + client_load(&arena->commit_r.value) +
-           client_load(&arena->leadership.counter) + client_load(&arena->epoch.value);
-}
-
-/* The error with which the arena's records are refused, or LEAT_OK. */
-static inline int client_arena_refusal(const struct leat_arena_header *arena)
-{
-    uint32_t flags = __atomic_load_n(&arena->flags, __ATOMIC_ACQUIRE);
-    if ((flags & (LEAT_ARENA_DIVERGED | LEAT_ARENA_RESTORED)) == 0)
-        return LEAT_OK;
-    if (flags & LEAT_ARENA_RESTORED)
-        return LEAT_ERESTORED;
-    return flags & LEAT_ARENA_EXPELLED ? LEAT_EREMOVED : LEAT_EDIVERGED;
 }
 
 uint64_t client_now_ns(void);

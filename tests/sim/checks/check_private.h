@@ -168,4 +168,7 @@ void check_overflows(struct node_worker *worker);
  */
 void check_waiting(const struct node_worker *worker, const struct wait_queue *before);
 
+/* G3: a replica of this log has a full table of runs. */
+bool check_runs_are_full(uint32_t id);
+
 #endif
