@@ -646,9 +646,9 @@ resumes the wait.
 *transfer* _LOG_ [*--to* _NODE_]
 	Transfers the log's leadership.
 
-*amnesia accept* _LOG_, *damage accept* _LOG_, *damage accept --all*
+*amnesia accept* _LOG_, *damage accept* _LOG_, *damage accept --lost* _IDS_
 	Lets a log elect a leader after a majority lost its memory, or lets a corrupt or uncertain replica vote and
-	lead again. *--all* takes every log for which *health* names this node as uncertain. Run them on the replica's node, as the node's user or root. They print the position
+	lead again. *--lost* takes every log whose election awaits only those nodes. Run them on the replica's node, as the node's user or root. They print the position
 	from which records may be lost, and exit with 1 if the replica has lost nothing.
 	troubleshooting.md says when to use them.
 

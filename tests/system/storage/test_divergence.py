@@ -126,11 +126,12 @@ def torn_record_waits_for_the_absent(cluster):
     check(a.now()["uncertain"], f"node 1 forgot that it is uncertain: {a.now()}")
     wait_for(lambda: a.says("log 1: the election needs a replica"), "the election to wait")
     line = (b"log 1, default: it awaits node 2, which may have the only copy of its newest records; "
-            b"to give up what may be lost, run 'leat damage accept --all' on node 1\n")
+            b"to give those up, run 'leat damage accept --lost 2' on node 1\n")
     for node in (a, c):
         wait_for(lambda: line in leat("health", "--socket", node.socket).stdout, "health to name node 2")
-    done = leat("damage", "accept", "--all", "--socket", c.socket)
-    check(done.returncode == 1 and b"no election waits because of this node" in done.stderr, f"node 3: {done}")
+    for node, lost in (c, "2"), (a, "3"), (a, "4,5"):
+        done = leat("damage", "accept", "--lost", lost, "--socket", node.socket)
+        check(done.returncode == 1 and b"no election awaits only" in done.stderr, f"node {node.id}: {done}")
     check(cluster.find_leader() is None, "the election did not wait")
     b.start()
     for node in cluster.nodes:
@@ -197,7 +198,7 @@ def lose_acknowledged_records(cluster):
         return [(finding["log"], finding.get("awaited"), finding.get("uncertain")) for finding in findings]
 
     wait_for(lambda: awaited() == [(0, [2], [1]), (1, [2], [1])], "both elections to await node 2")
-    check(b"accepted for 2 logs" in must("damage", "accept", "--all", "--socket", a.socket), "not both logs")
+    check(b"accepted for 2 logs" in must("damage", "accept", "--lost", "2", "--socket", a.socket), "not both logs")
     cluster.leader()
     check(a.now()["counters"]["won_without_absent"] == 1, f"not counted: {a.now()}")
     append(a, b"another history\n")

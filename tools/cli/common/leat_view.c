@@ -45,6 +45,31 @@ const char *cli_ids_text(const struct cli_ids *set, char text[CLI_IDS_TEXT_BYTES
     return set->count > 0 ? text : "-";
 }
 
+static int compare_ids(const void *a, const void *b)
+{
+    uint32_t left = *(const uint32_t *)a, right = *(const uint32_t *)b;
+    return (left > right) - (left < right);
+}
+
+bool cli_ids_parse(const char *text, struct cli_ids *ret_set)
+{
+    struct cli_ids set = {.count = 0};
+    for (text += strspn(text, ", "); *text; text += strspn(text, ", ")) {
+        char word[16];
+        uint64_t id;
+        size_t length = strcspn(text, ", ");
+        (void)snprintf(word, sizeof(word), "%.*s", (int)length, text);
+        if (set.count == LEAT_NODES_MAX || length >= sizeof(word) ||
+            !cli_number(word, UINT32_MAX, &id) || id == 0)
+            return false;
+        set.ids[set.count++] = (uint32_t)id;
+        text += length;
+    }
+    qsort(set.ids, set.count, sizeof(set.ids[0]), compare_ids);
+    *ret_set = set;
+    return set.count > 0;
+}
+
 struct cli_ids cli_ids_of(const cJSON *object, const char *name)
 {
     struct cli_ids set = {.count = 0};

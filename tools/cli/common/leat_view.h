@@ -34,6 +34,8 @@ void cli_ids_add(struct cli_ids *set, uint32_t id);
 bool cli_ids_equal(const struct cli_ids *one, const struct cli_ids *other);
 /* "1,2,4", or "-" for an empty set. */
 const char *cli_ids_text(const struct cli_ids *set, char text[CLI_IDS_TEXT_BYTES]);
+/* From "2,3". An id that is given twice stays twice. False: it is no list of node ids. */
+bool cli_ids_parse(const char *text, struct cli_ids *ret_set);
 /* Reads and writes an array of node ids in a JSON object. */
 struct cli_ids cli_ids_of(const cJSON *object, const char *name);
 void cli_ids_put(cJSON *object, const char *name, const struct cli_ids *set);

@@ -35,7 +35,7 @@ static const char amnesia_help[] =
     "  leat amnesia accept orders\n";
 
 static const char damage_help[] =
-    "usage: leat damage accept {LOG | --all} [--json] [--socket PATH | --config FILE]\n"
+    "usage: leat damage accept {LOG | --lost IDS} [--json] [--socket PATH | --config FILE]\n"
     "\n"
     "Lets this node's replica of LOG vote and lead again, although it is corrupt (DAMAGED in\n"
     "leat status) or may have lost its newest appends (UNCERTAIN). Records that the replica\n"
@@ -43,11 +43,11 @@ static const char damage_help[] =
     "no leader, and the node that has those records will not return. The node counts and logs\n"
     "the event.\n"
     "\n"
-    "  --all  every log for which leat health names this node as uncertain\n"
+    "  --lost IDS  every log whose election awaits only these nodes, such as 2 or 2,3\n"
     "\n"
     "examples:\n"
     "  leat damage accept orders\n"
-    "  leat damage accept --all\n";
+    "  leat damage accept --lost 2\n";
 
 static const char fence_help[] =
     "usage: leat fence LOG EPOCH [--timeout TIME] [--json] [--socket PATH | --config FILE]\n"
@@ -98,31 +98,46 @@ int cli_transfer(int count, char **arguments)
     return cli_operated(&common, rc, explanation);
 }
 
-/* A power cut makes all logs of a worker uncertain at once. */
-static int accept_all_uncertain(const struct cli_common *common)
+/* True: the log of this finding of health waits only because of this node and the lost ones. */
+static bool awaits_only(const cJSON *finding, uint32_t own_id, const struct cli_ids *lost)
 {
+    struct cli_ids uncertain = cli_ids_of(finding, "uncertain");
+    struct cli_ids awaited = cli_ids_of(finding, "awaited");
+    bool is_true = awaited.count > 0 && cli_ids_has(&uncertain, own_id);
+    for (unsigned i = 0; i < awaited.count; i++)
+        is_true &= cli_ids_has(lost, awaited.ids[i]);
+    return is_true;
+}
+
+/* A power cut makes all logs of a worker uncertain at once. */
+static int accept_for_lost(const struct cli_common *common, const char *text)
+{
+    struct cli_ids lost = {.count = 0};
     cJSON *view = NULL;
+    if (!cli_ids_parse(text, &lost))
+        return cli_usage(common, "--lost is '%s', expected node ids such as 2,3", text);
     int exit_code = cli_view(common, &view), rc = LEAT_OK;
     if (exit_code != CLI_OK)
         return exit_code;
     cJSON *report = cli_health_report(view);
     const cJSON *finding;
-    char explanation[512] = "";
+    char explanation[512] = "", later[512];
     unsigned count = 0;
     cJSON_ArrayForEach(finding, cJSON_GetObjectItemCaseSensitive(report, "leaderless"))
     {
-        struct cli_ids uncertain = cli_ids_of(finding, "uncertain");
-        if (rc != LEAT_OK || !cli_ids_has(&uncertain, (uint32_t)cli_json_number(view, "node_id")))
+        if (!awaits_only(finding, (uint32_t)cli_json_number(view, "node_id"), &lost))
             continue;
-        rc = leat_damage_accept(common->socket, (uint32_t)cli_json_number(finding, "log"),
-                                explanation, sizeof(explanation));
+        int result = leat_damage_accept(common->socket, (uint32_t)cli_json_number(finding, "log"),
+                                        rc == LEAT_OK ? explanation : later, sizeof(explanation));
+        rc = rc == LEAT_OK ? result : rc;
         count++;
     }
     cJSON_Delete(report);
     cJSON_Delete(view);
     if (count == 0)
-        return cli_fail(CLI_FAILED, LEAT_EINVAL,
-                        "damage: no election waits because of this node: see 'leat health'");
+        return cli_fail(
+            CLI_FAILED, LEAT_EINVAL,
+            "damage: no election awaits only %s because of this node: see 'leat health'", text);
     if (rc == LEAT_OK)
         snprintf(explanation, sizeof(explanation),
                  "accepted for %u log%s: the newest appends may be lost; the node's log has the "
@@ -131,17 +146,16 @@ static int accept_all_uncertain(const struct cli_common *common)
     return cli_operated(common, rc, explanation);
 }
 
-/* "amnesia accept LOG", "damage accept LOG", "damage accept --all" */
+/* "amnesia accept LOG", "damage accept LOG", "damage accept --lost IDS" */
 static int accept_loss(const char *name, const char *help, int count, char **arguments,
                        int accept(const char *, uint32_t, char *, size_t))
 {
     struct cli_common common = {.name = name, .help = help};
-    const char *option = NULL;
+    const char *option = NULL, *lost = NULL;
     char explanation[512] = "";
-    bool all = false;
     uint32_t log;
     const struct cli_option options[] = {{"log", CLI_TEXT, &option, NULL},
-                                         {"all", CLI_FLAG, &all, NULL}};
+                                         {"lost", CLI_TEXT, &lost, NULL}};
     int exit_code =
         cli_read(&common, options, accept == leat_damage_accept ? 2 : 1, count, arguments);
     if (common.done)
@@ -150,10 +164,10 @@ static int accept_loss(const char *name, const char *help, int count, char **arg
         return cli_usage(&common, "expected 'accept LOG'");
     common.operands++;
     common.operand_count--;
-    if (all && (option || common.operand_count > 0))
-        return cli_usage(&common, "expected a log or --all, not both");
-    if (all)
-        return accept_all_uncertain(&common);
+    if (lost && (option || common.operand_count > 0))
+        return cli_usage(&common, "expected a log or --lost, not both");
+    if (lost)
+        return accept_for_lost(&common, lost);
     exit_code = cli_only_log(&common, option, false, &log);
     if (exit_code != CLI_OK)
         return exit_code;

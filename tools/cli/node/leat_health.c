@@ -107,13 +107,19 @@ static void put_leaderless(const cJSON *finding, FILE *out)
 {
     struct cli_ids awaited = cli_ids_of(finding, "awaited");
     struct cli_ids uncertain = cli_ids_of(finding, "uncertain");
+    char text[CLI_IDS_TEXT_BYTES];
     if (uncertain.count == 0)
         return;
     if (awaited.count > 0) {
         put_node_list(": it awaits", &awaited, out);
-        fprintf(out, ", which may have the only copy of its newest records");
+        fprintf(out,
+                ", which may have the only copy of its newest records; to give those up, run "
+                "'leat damage accept --lost %s'",
+                cli_ids_text(&awaited, text));
+    } else {
+        fprintf(out, ": if this lasts, run 'leat damage accept %" PRIu64 "'",
+                cli_json_number(finding, "log"));
     }
-    fprintf(out, "; to give up what may be lost, run 'leat damage accept --all'");
     put_node_list(" on", &uncertain, out);
 }
 
@@ -219,6 +225,14 @@ static struct cli_ids ids_without(const struct cli_ids *ids, const struct cli_id
     return left;
 }
 
+static void ids_join(struct cli_ids *ids, const struct cli_ids *others)
+{
+    for (unsigned i = 0; i < others->count; i++) {
+        if (!cli_ids_has(ids, others->ids[i]))
+            cli_ids_add(ids, others->ids[i]);
+    }
+}
+
 static void node_check(cJSON *report, const cJSON *node, struct nodes *nodes)
 {
     static const char *const flags[] = {"disk_full", "disk_stuck", "unreported"};
@@ -256,17 +270,18 @@ static void link_check(cJSON *report, const cJSON *link, const struct nodes *nod
     }
 }
 
-/* U1: a majority runs. If it needs an uncertain replica, the election waits for all the others. */
+/* U1: a majority runs. If it needs an uncertain or damaged replica, the election waits for others.
+ */
 static void log_check_election(cJSON *finding, const cJSON *log, const struct nodes *nodes)
 {
     struct cli_ids members = cli_ids_of(log, "replicas"), target = cli_ids_of(log, "target");
     struct cli_ids uncertain = cli_ids_of(log, "uncertain");
+    struct cli_ids damaged = cli_ids_of(log, "damaged");
+    ids_join(&uncertain, &damaged);
     uncertain = ids_without(&uncertain, &nodes->down);
     if (uncertain.count == 0)
         return;
-    target = ids_without(&target, &members);
-    for (unsigned i = 0; i < target.count; i++)
-        cli_ids_add(&members, target.ids[i]);
+    ids_join(&members, &target);
     struct cli_ids live = ids_without(&members, &nodes->down);
     struct cli_ids awaited = ids_without(&members, &live);
     cli_ids_put(finding, "awaited", &awaited);

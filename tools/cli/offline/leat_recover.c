@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/leat_cli.h"
+#include "common/leat_view.h"
 #include "node/audit.h"
 #include "node/node.h"
 #include "storage/adopt.h"
@@ -168,31 +169,6 @@ static bool confirm(void *context, uint32_t plan_id)
     return strcasecmp(answer, "yes") == 0;
 }
 
-static int compare_ids(const void *a, const void *b)
-{
-    uint32_t left = *(const uint32_t *)a, right = *(const uint32_t *)b;
-    return (left > right) - (left < right);
-}
-
-/* Returns how many, sorted; 0: the text is no list of ids. */
-static uint32_t read_ids(const char *text, uint32_t ids[LEAT_NODES_MAX])
-{
-    uint32_t count = 0;
-    for (text += strspn(text, ", "); *text; text += strspn(text, ", ")) {
-        char word[16];
-        uint64_t id;
-        size_t length = strcspn(text, ", ");
-        snprintf(word, sizeof(word), "%.*s", (int)length, text);
-        if (count == LEAT_NODES_MAX || length >= sizeof(word) ||
-            !cli_number(word, UINT32_MAX, &id) || id == 0)
-            return 0;
-        ids[count++] = (uint32_t)id;
-        text += length;
-    }
-    qsort(ids, count, sizeof(ids[0]), compare_ids);
-    return count;
-}
-
 static int recover_fail(int rc, const char *error)
 {
     return cli_fail(rc == LEAT_ECORRUPT ? CLI_DAMAGE : CLI_FAILED, rc, "%s", error);
@@ -203,9 +179,10 @@ static int recover_store(const struct cli_common *common, const struct leat_conf
 {
     static struct planned_log planned[LEAT_LOGS_MAX];
     char error[1024] = "";
-    uint32_t lost[LEAT_NODES_MAX];
-    const struct leat_recovery recovery = {.lost = lost,
-                                           .lost_count = read_ids(lost_text, lost),
+    struct cli_ids lost;
+    const struct leat_recovery recovery = {.lost = lost.ids,
+                                           .lost_count =
+                                               cli_ids_parse(lost_text, &lost) ? lost.count : 0,
                                            .reports = (const char *const *)common->operands,
                                            .report_count = (uint32_t)common->operand_count,
                                            .context = dialogue,
