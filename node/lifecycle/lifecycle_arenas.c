@@ -47,6 +47,15 @@ static int ring_copy(const struct node_log *log, struct node_arena *ret_copy, ch
     return LEAT_OK;
 }
 
+/* Other logs' appends wait for that memory, so the old arenas' readers get no grace period. */
+static void held_give_back(struct node_held *held)
+{
+    for (uint32_t i = 0; i < held->count; i++)
+        held->arenas[i].empty_ns = held->arenas[i].empty_ns != 0;
+    held->looked_ns = 0;
+    held_look(held, leat_clock_monotonic_ns());
+}
+
 static void arena_copy(struct node_lifecycle *life, uint32_t worker, struct node_log *log)
 {
     static struct logger_rate rate;
@@ -54,6 +63,10 @@ static void arena_copy(struct node_lifecycle *life, uint32_t worker, struct node
     char error[512] = "out of memory";
     locality_enter(life->config, worker);
     int rc = copy ? ring_copy(log, copy, error, sizeof(error)) : LEAT_ENOMEM;
+    if (rc == LEAT_ESYSTEM && life->held.count > 0) {
+        held_give_back(&life->held);
+        rc = ring_copy(log, copy, error, sizeof(error));
+    }
     locality_leave();
     if (rc != LEAT_OK) {
         free(copy);
@@ -82,16 +95,23 @@ static void arena_retire(struct node_lifecycle *life, uint32_t owner_uid, struct
 }
 
 static void arena_step(struct node_lifecycle *life, const struct life_running *running,
-                       struct node_log *log)
+                       struct node_log *log, enum replacement_state state)
 {
-    enum replacement_state state = log ? atomic_load(&log->replacement.state) : REPLACEMENT_NONE;
+    if (!log || atomic_load(&log->replacement.state) != state)
+        return;
     if (state == REPLACEMENT_WANTED)
         arena_copy(life, running->worker, log);
-    else if (state == REPLACEMENT_REPLACED)
-        arena_retire(life, running->owner_uid, log);
     else
-        return;
+        arena_retire(life, running->owner_uid, log);
     leat_doorbell_ring(&life->workers[running->worker]->commands[NODE_QUEUE_LIFECYCLE].bell);
+}
+
+static void arenas_step(struct node_lifecycle *life, enum replacement_state state)
+{
+    for (uint32_t i = 0; i < life->running_count && !atomic_load(&life->stop); i++) {
+        arena_step(life, &life->running[i], life->running[i].log, state);
+        arena_step(life, &life->running[i], life->running[i].stand_in, state);
+    }
 }
 
 void life_note_current(struct node_lifecycle *life)
@@ -112,8 +132,6 @@ void life_replace_arenas(struct node_lifecycle *life)
         return;
     life->arena_changes = changes;
     life->arenas_ns = 0;
-    for (uint32_t i = 0; i < life->running_count && !atomic_load(&life->stop); i++) {
-        arena_step(life, &life->running[i], life->running[i].log);
-        arena_step(life, &life->running[i], life->running[i].stand_in);
-    }
+    arenas_step(life, REPLACEMENT_REPLACED); /* first, because the copies may need their memory */
+    arenas_step(life, REPLACEMENT_WANTED);
 }

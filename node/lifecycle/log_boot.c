@@ -519,6 +519,7 @@ void log_begin_created(struct node_worker *worker, struct node_log *log, uint64_
     log->completed = log->applied;
     boot_core(log, &walk, &info, &recovered, false);
     boot_publish(log, &recovered);
+    revocation_boot(log);
     log_place(log, placement);
     const struct leat_log_config *first = &log->group.config;
     uint32_t leader_id = placement->leader_id ? placement->leader_id

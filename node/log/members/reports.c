@@ -47,7 +47,7 @@ static uint32_t report_leader_flags(const struct node_log *log)
 {
     const struct leat_parts *parts = log->committed.parts;
     uint32_t flags = tiering_flags(log);
-    if (log->env->clock_is_pending || log_has_no_space(log) ||
+    if (log->env->clock_is_pending || log_has_no_space(log) || log->pages.is_frozen ||
         (log->core.commit_d < log->chain.position &&
          log->env->now_ns - log->leading.commit_moved_ns > REPORTS_LATE_NS))
         flags |= LEAT_REPLICA_STALLED;
@@ -70,8 +70,9 @@ uint32_t reports_own_flags(const struct node_log *log)
         flags |= LEAT_REPLICA_DAMAGED;
     if (core->uncertain)
         flags |= LEAT_REPLICA_UNCERTAIN;
-    if (core->is_voter && (core->durable_pos < report_due_pos(log) || log->stand_in.cache ||
-                           (follows && (!core->reconciled || core->amnesiac || core->uncertain))))
+    if (core->is_voter &&
+        (core->durable_pos < report_due_pos(log) || log->stand_in.cache || log->pages.is_frozen ||
+         (follows && (!core->reconciled || core->amnesiac || core->uncertain))))
         flags |= LEAT_REPLICA_BEHIND;
     return flags;
 }

@@ -221,7 +221,8 @@ bool node_arena_exchange(struct node_arena *arena, struct node_arena *other)
 {
     struct node_arena old = *arena;
     *other->header = *old.header;
-    other->header->readers = (struct leat_arena_readers){0};
+    other->header->readers =
+        (struct leat_arena_readers){.clients_crc = old.header->readers.clients_crc};
     memcpy(other->hints, old.hints, leat_arena_hint_count(old.arena_bytes) * sizeof(*old.hints));
     if (other->is_copy && rename(other->path, old.path) != 0)
         return false;

@@ -49,8 +49,9 @@ static uint32_t clients_crc(const struct leat_config *config)
 {
     uint32_t crc = leat_crc32c(config->client.uid_count, config->client.uids,
                                config->client.uid_count * sizeof(config->client.uids[0]));
-    return leat_crc32c(crc, config->client.gids,
-                       config->client.gid_count * sizeof(config->client.gids[0]));
+    crc = leat_crc32c(crc, config->client.gids,
+                      config->client.gid_count * sizeof(config->client.gids[0]));
+    return crc != 0 ? crc : 1;
 }
 
 /* ---- freezing ---- */
@@ -85,17 +86,27 @@ static void log_judge_readers(struct node_log *log)
         log_freeze(log);
 }
 
+/* Release 0.6.0 has recorded nothing, so any of the node's ordinary users may have its arena. */
+static bool readers_are_unknown(const struct node_log *log)
+{
+    const struct leat_config *config = log->env->config;
+    return log->arena.header->readers.clients_crc == 0 && log->id != 0 &&
+           log->arena.header->instance.value > 1 &&
+           config->client.uid_count + config->client.gid_count > 0;
+}
+
 void revocation_boot(struct node_log *log)
 {
     struct leat_arena_readers *readers = &log->arena.header->readers;
-    if (readers->grants.count == 0)
-        return;
-    if (readers->grants.count > LEAT_GRANT_PARTS ||
-        readers->clients_crc != clients_crc(log->env->config)) {
+    uint32_t crc = clients_crc(log->env->config);
+    if (readers_are_unknown(log) || readers->grants.count > LEAT_GRANT_PARTS ||
+        (readers->grants.count > 0 && readers->clients_crc != crc)) {
         readers->grants.count = 1;
         readers->is_revoked = 1;
     }
-    log_watch(log);
+    readers->clients_crc = crc;
+    if (readers->grants.count > 0)
+        log_watch(log);
 }
 
 void revocation_note_reader(struct node_log *log, const struct node_command *command)
@@ -110,7 +121,6 @@ void revocation_note_reader(struct node_log *log, const struct node_command *com
         return;
     LEAT_ASSERT(log->access.is_known && log->access.rights.count > 0);
     log_judge_readers(log);
-    readers->clients_crc = clients_crc(log->env->config);
     readers->grants = log->access.rights; /* they include the former ones, or it is marked */
     log_watch(log);
 }

@@ -8,10 +8,12 @@ import sys
 
 import folders  # noqa: F401
 from cluster import LEAT, PATIENCE, check, read_file, run_tests, wait_for
+from replicas import overwrite
 from test_access import CLIENTS, STRANGER, WRITER, allow, as_user, run, start
 
 REVOKED, STAYING = STRANGER, WRITER
 BOTH = f"user:{REVOKED}:read", f"user:{STAYING}:append"
+READERS_AT = 896  # in an arena's header
 SIZES = "--segment", "1MiB", "--arena", "2MiB"
 
 
@@ -152,6 +154,38 @@ def user_leaves_the_nodes_list(cluster):
     check_files(kept)
 
 
+def arena_of_an_earlier_release(cluster):
+    """It does not say who has it."""
+    node = create(cluster)
+    follower = Follower(node, REVOKED, "pay")
+    follower.has(append(node, b"before\n"))
+    kept = follower.keep_files()
+    follower.process.kill()
+    node.stop()
+    overwrite(glob.glob(f"{node.arena}/*/log-2.arena")[0], READERS_AT, lambda old: bytes(len(old)), 256)
+    for _ in range(2):
+        node.start()
+        node.answer()
+        append(node, b"secret\n")
+        node.stop()
+    check_files(kept)
+    check(len(node.lines_with("log 2: replaced its arena")) == 1, "not one replacement")
+
+
+def no_room_for_the_copy(cluster):
+    """A directory has the copy's name."""
+    node = create(cluster)
+    append(node, b"before\n")
+    obstacle = glob.glob(f"{node.arena}/*/")[0] + "log-2.copy"
+    os.mkdir(obstacle)
+    allow(cluster, "pay", BOTH[1])
+    wait_for(lambda: node.says("log 2 takes no appends on this node"), "the error")
+    check([finding["log"] for finding in run(node, 0, "health", code=1)["stalled"]] == [2], "the log is not stalled")
+    os.rmdir(obstacle)
+    append(node, b"after\n")
+    wait_for(lambda: replacements(node) == 1, "the replacement")
+
+
 IDLE = {**CLIENTS, "count": 1, "memory": ", idle_after: 50ms"}
 if __name__ == "__main__":
     sys.exit(run_tests([
@@ -161,4 +195,6 @@ if __name__ == "__main__":
         ("a node that was down cuts the reader off before it catches up", revoked_while_the_node_is_down, CLIENTS),
         ("an ordinary user does not get the active segment's file", active_segment_is_not_given, IDLE),
         ("a user who leaves clients.uids gets no later record", user_leaves_the_nodes_list, {**CLIENTS, "count": 1}),
+        ("an arena of an earlier release is replaced once", arena_of_an_earlier_release, {**CLIENTS, "count": 1}),
+        ("health names a log that waits for its copy", no_room_for_the_copy, {**CLIENTS, "count": 1}),
     ]))
