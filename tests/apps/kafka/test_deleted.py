@@ -51,6 +51,8 @@ def tr1_native_readers_get_no_record_that_kafka_has_deleted(cluster: Cluster) ->
         for _ in range(2):
             run(node, "restore", backup, "--log", f"{topic}.0,{topic}.topic-1", *options)
         equal((options, offsets(node, "--topic", topic)), (options, list(range(first, 8))))
+    run(node, "restore", backup, "--log", f"{topic}.0,{topic}.topic-1")  # it has every record already
+    equal(offsets(node, "--topic", topic), [5, 6, 7])
 
     log = ask(node, "log", "info", f"{topic}.0")["log"]
     run(node, "log", "trim", log, "--offset", 5)

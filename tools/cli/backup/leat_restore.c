@@ -409,7 +409,7 @@ static int level_raise(struct restore *restore)
     bool has_labels = false, was_packed = false;
     for (size_t i = 0; i < backup->log_count; i++) {
         const struct backup_log *log = &backup->logs[i];
-        if (!log->selected || log->keeps_settings)
+        if (!log->selected || (log->keeps_settings && log->start_offset == 0))
             continue;
         was_packed |= log->was_packed;
         has_labels |= log->has_label && log->restored_id == 0;

@@ -26,7 +26,7 @@ int restore_omit_deleted(struct backup *backup)
 int restore_start_offset(const struct backup *backup, const struct backup_log *log)
 {
     char why[256] = "";
-    if (log->start_offset == 0 || log->keeps_settings)
+    if (log->start_offset == 0 || log->found.has_other_commits)
         return CLI_OK;
     int rc = leat_trim(backup->common->socket, log->restored_id,
                        log->start_offset | LEAT_TRIM_OFFSET, why, sizeof(why));
