@@ -147,17 +147,16 @@ __attribute__((noinline)) static void core_take_message(struct leat_core *core,
     const struct leat_message *message = input->message;
     LEAT_ASSERT(message->from < LEAT_NODES_MAX);
     LEAT_ASSERT(message->from != core->config.self && message->to == core->config.self);
-    if (!members_is_addressed(core, message)) {
+    bool is_addressed = members_is_addressed(core, message);
+    if (!is_addressed && message->kind != LEAT_MESSAGE_VOTE_REQUEST) {
         core->counters.stale_messages++;
-        if (message->kind == LEAT_MESSAGE_VOTE_REQUEST && core_accept_incarnations(core, message))
-            election_refuse_for_other_name(core, message);
         return;
     }
     if (!core_accept_incarnations(core, message))
         return;
     switch (message->kind) {
     case LEAT_MESSAGE_VOTE_REQUEST:
-        election_vote_request(core, message);
+        (is_addressed ? election_vote_request : election_refuse_for_other_name)(core, message);
         return;
     case LEAT_MESSAGE_VOTE_REPLY:
         election_vote_reply(core, message);

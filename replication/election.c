@@ -306,8 +306,10 @@ static void election_reply(struct leat_core *core, const struct leat_message *re
 /* U1: a learner of log 0 learns its name from log 0, and so only from a leader. Until then it
  * refuses under its former name, and the candidate need not wait for it. The refusal has a term
  * that does not disturb the candidate, and changes nothing here (MB6). */
-void election_refuse_for_other_name(struct leat_core *core, const struct leat_message *request)
+__attribute__((noinline)) void election_refuse_for_other_name(struct leat_core *core,
+                                                              const struct leat_message *request)
 {
+    core->counters.stale_messages++;
     if (!core->peers[request->from].owes_vote_reply && request->term > 0)
         election_owe_reply(core, request)->vote_reply_term = request->term - 1;
 }

@@ -185,6 +185,25 @@ static bool frame_payload_is_sane(const struct leat_frame *frame, const void *pa
     }
 }
 
+/* Not inlined, so that a record's check saves no registers for it. */
+__attribute__((noinline)) static bool control_frame_keeps_rules(const struct leat_log_shape *shape,
+                                                                const struct leat_chain *chain,
+                                                                const struct leat_frame *frame,
+                                                                const void *payload)
+{
+    if (leat_frame_type(frame) == LEAT_FRAME_TRIM && frame->sequence > frame->offset)
+        return false;
+    if (leat_frame_type(frame) == LEAT_FRAME_TIER &&
+        !leat_tier_is_sane(payload, shape->segment_bytes, chain->position))
+        return false;
+    if (leat_frame_type(frame) != LEAT_FRAME_TERM)
+        return frame->term == chain->term && frame_payload_is_sane(frame, payload);
+    struct leat_term_payload term;
+    memcpy(&term, payload, sizeof(term));
+    return frame->term > chain->term && term.term == frame->term &&
+           term.previous_term == chain->term && term.previous_first_pos == chain->run_first_pos;
+}
+
 /* The rules of F1 that tie a frame to its place, beyond CRC and link. */
 static bool frame_keeps_rules(const struct leat_log_shape *shape, const struct leat_chain *chain,
                               const struct leat_frame *frame, const void *payload)
@@ -207,17 +226,7 @@ static bool frame_keeps_rules(const struct leat_log_shape *shape, const struct l
         return false;
     if (leat_frame_type(frame) == LEAT_FRAME_RECORD)
         return frame->term == chain->term;
-    if (leat_frame_type(frame) == LEAT_FRAME_TRIM && frame->sequence > frame->offset)
-        return false;
-    if (leat_frame_type(frame) == LEAT_FRAME_TIER &&
-        !leat_tier_is_sane(payload, shape->segment_bytes, chain->position))
-        return false;
-    if (leat_frame_type(frame) != LEAT_FRAME_TERM)
-        return frame->term == chain->term && frame_payload_is_sane(frame, payload);
-    struct leat_term_payload term;
-    memcpy(&term, payload, sizeof(term));
-    return frame->term > chain->term && term.term == frame->term &&
-           term.previous_term == chain->term && term.previous_first_pos == chain->run_first_pos;
+    return control_frame_keeps_rules(shape, chain, frame, payload);
 }
 
 static bool frame_is_known(const struct leat_frame *frame)
