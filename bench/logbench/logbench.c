@@ -86,7 +86,7 @@ static int run_append(struct arguments *arguments)
     if (!failed && !bench_interrupted && options->hdr)
         failed = hdr_write(options->hdr, &result.latency, &intervals);
     free(result.timeline);
-    return failed || is_left;
+    return failed != 0 ? failed : is_left;
 }
 
 static int run_call(struct arguments *arguments)
@@ -122,7 +122,7 @@ static int run_tail(struct arguments *arguments)
     if (!failed && !bench_interrupted)
         report_tail(options, &load, &tail);
     free(load.timeline);
-    return failed || is_left;
+    return failed != 0 ? failed : is_left;
 }
 
 static int run_sustain(struct arguments *arguments)
