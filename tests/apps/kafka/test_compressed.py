@@ -80,7 +80,7 @@ def readers_see_the_same_records(cluster: Cluster) -> None:
     brokers.gateways[0].stop()
     node.stop()
     must_run(LEAT, "verify", node.data)
-    equal(*(must_run(LEAT, "replica", "export", each.topic + ".0", node.data, "--from", "9", "--values-only").stdout
+    equal(*(must_run(LEAT, "replica", "export", each.topic + ".0", node.data, "--from", "259", "--values-only").stdout
             for each in (whole, plain)))
 
 
