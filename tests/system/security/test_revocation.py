@@ -130,7 +130,8 @@ def active_segment_is_not_given(cluster):
     data = append(node, lines("before", 500))
     arena, = glob.glob(f"{node.arena}/*/log-2.arena")
     wait_for(lambda: os.stat(arena).st_blocks * 512 < 100 << 10, "the arena to free its pages")
-    reader = subprocess.Popen(as_user(REVOKED, "tail", "pay", "--socket", node.socket), stdout=subprocess.PIPE, bufsize=0)
+    reader = subprocess.Popen(as_user(REVOKED, "tail", "pay", "--socket", node.socket), stdout=subprocess.PIPE,
+                              bufsize=0)
     cluster.helpers.append(reader)
     got = reader.stdout.read(1)  # it stands in the file until the pipe is read
     files = [os.readlink(link) for link in glob.glob(f"/proc/{reader.pid}/fd/*")]
