@@ -270,7 +270,7 @@ if [ $net = af_packet ]; then
     done
   } 2>"$work/net.err" ||
     fail "no bridge of network namespaces here ($(last_line "$work/net.err")): use --net memif"
-  sed -i 's/^net: .*/net: {kind: af_packet, interface: leat0}/' "$nodes"/node?.yaml
+  sed -i 's/^net: .*/net: {kind: af_packet, interface: leat0, cleartext: true}/' "$nodes"/node?.yaml
   cat >"$work/in-namespace" <<'WRAPPER'
 #!/bin/bash
 exec 9</proc/self/ns/net # the node keeps it open, so with --keep the bridge outlives the demo
