@@ -314,7 +314,7 @@ def every_replica_damaged(cluster):
         return done.stdout if done.returncode == 0 else done.stderr
     elections = [node.now()["counters"]["elections"] for node in cluster.nodes]
     check("may be lost" in ask(cluster.nodes[0]), "what may be lost")
-    check("is not damaged" in ask(cluster.nodes[0]), "accepted once")
+    check("is neither damaged nor uncertain" in ask(cluster.nodes[0]), "accepted once")
     check(cluster.nodes[0].now()["counters"]["damage_accepted"] == 1, "it is counted")
     check(all(node.now()["counters"]["elections"] == before for node, before in zip(cluster.nodes, elections)),
           "the two that claim more do not elect the one that gave it up")
