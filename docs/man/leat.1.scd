@@ -572,6 +572,9 @@ resumes the wait.
 	may take much longer than that. _brief-link-fault_ has the _problem_ that has ended, and
 	_brief-stall_ has _logs_ and _log_count_.
 
+	Beside a *standby serve*, the warning _standby-stopped_ names a standby host that has reported no
+	new cut for 15 s.
+
 # OPERATING A NODE
 
 *cluster* ...

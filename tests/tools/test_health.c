@@ -10,6 +10,7 @@
 #include "common/leat_view.h"
 #include "node/health_compaction.h"
 #include "service/commands.h"
+#include "standby/presence.h"
 
 #define HEALTHY "healthy: 3 nodes, 1000 logs\n"
 
@@ -47,6 +48,7 @@ void cli_compaction_health(const struct cli_common *common, const cJSON *view, c
 void cli_compaction_health_put(const cJSON *finding, FILE *out) {}
 int cli_service_health(const struct cli_common *common, const cJSON *view, cJSON *report) { return CLI_OK; }
 void cli_service_health_print(const cJSON *report) {}
+void standby_presence_warn(cJSON *warnings, const cJSON *view) {}
 /* NOLINTEND(misc-unused-parameters,readability-non-const-parameter) */
 /* clang-format on */
 

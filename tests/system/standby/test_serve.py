@@ -327,9 +327,10 @@ def address_of_another_node(cluster):
     servers = [Server(three), Server(three), Server(one)]
     host = Host(cluster).follow(*servers)
     same(host.catch_up()["placed"]["next_offset"], 1)
-    Server(two, replaces=servers[1])
     servers[2].kill()
     append(one, log, ["second"])
+    until(host.delay, "a round to fail")
+    Server(two, replaces=servers[1])
     same(host.catch_up()["placed"]["next_offset"], 2)
 
 

@@ -1,20 +1,30 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """What an operator sees of a standby site: leat top, and the metrics that the alerts name."""
+import json
 import re
+import signal
 import socket
 import sys
+import time
 from pathlib import Path
 from typing import Any
 
 import folders  # noqa: F401
-from cluster import Cluster, check, run_tests
+from cluster import Cluster, Node, check, run_tests
 from members import ask, refused, run, settings, until
 from objects import HOST, exchange
 from sites import Host, Server, found
+from test_owners import same
 
 ROOT = Path(__file__).resolve().parents[3]
 QUICK = "--interval", "100ms"
+
+
+def stopped(node: Node) -> list[int]:
+    """The hosts that leat health names."""
+    warnings = json.loads(run(node, "health", "--json", code=None).stdout)["warnings"]
+    return [row["nodes"][0] for row in warnings if row["warning"] == "standby-stopped"]
 
 
 def top_and_metrics(cluster: Cluster) -> None:
@@ -37,6 +47,11 @@ def top_and_metrics(cluster: Cluster) -> None:
     named = set(re.findall(r"leat_standby_\w+", (ROOT / "deploy/monitoring/standby-alerts.yml").read_text()))
     check(named and named <= served, f"the alerts name {named - served}")
 
+    same(stopped(one), [])
+    server.process.send_signal(signal.SIGSTOP)
+    same(stopped(one), [one.id])
+    server.process.send_signal(signal.SIGCONT)
+
     server.stop()
     row, is_problem = shown(Host(cluster, 102).follow(server).metrics_port)
     check(row["state"] == "empty" and is_problem, row)
@@ -54,6 +69,23 @@ def top_shows_an_old_cut(cluster: Cluster) -> None:
     until(lambda: ask(one, "top", "--standby", host.metrics_port)["standby"]["state"] == "behind", "an old cut", 40)
 
 
+def sb17_health_names_a_stopped_standby(cluster: Cluster) -> None:
+    """Each node has every log, so no round needs the second server. Nobody calls the third."""
+    found(cluster)
+    one, two, three = cluster.nodes
+    servers = [Server(node) for node in cluster.nodes]
+    host = Host(cluster).follow(*servers[:2], options=("--interval", "20s"))
+    until(lambda: time.sleep(0.5) or stopped(three) == [101, 102], "a server that nobody follows", 30)
+    check(not stopped(one) and not stopped(two), "a false alarm")
+    check(sum(server.metric("server_rounds_total") for server in servers) <= host.metric("rounds_total"), "rounds")
+    host.kill()
+    for node in one, two:
+        until(lambda: time.sleep(0.5) or stopped(node) == [101], "the dead follower", 30)
+    check(b"standby host 101 has reported no" in run(one, "health", "--strict", code=1).stdout, "the text")
+    host.follow(*servers)
+    until(lambda: not any(map(stopped, cluster.nodes)), "the warnings to end")
+
+
 def sb10_a_drill_feeds_no_standby(cluster: Cluster) -> None:
     one = found(cluster)
     Path(one.data, "drill").touch()
@@ -67,6 +99,7 @@ def sb10_a_drill_feeds_no_standby(cluster: Cluster) -> None:
 TESTS = [
     ("leat top shows the standby, and the alerts' metrics exist", top_and_metrics, settings(1)),
     ("leat top shows an old cut", top_shows_an_old_cut, settings(1)),
+    ("sb17 health names a stopped standby", sb17_health_names_a_stopped_standby, settings(3)),
     ("sb10 a drill feeds no standby", sb10_a_drill_feeds_no_standby, settings(1)),
 ]
 

@@ -13,6 +13,7 @@
 #include "node/health_compaction.h"
 #include "node/health_warnings.h"
 #include "service/commands.h"
+#include "standby/presence.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define LOOK_NS      100000000
@@ -69,6 +70,7 @@ static const char help[] =
     "  slow-commits      a bad disk or link delays the commits of these logs\n"
     "  brief-link-fault  a link had a problem that ended during the check\n"
     "  brief-stall       a stall ended during the check\n"
+    "  standby-stopped   a standby site has stopped following\n"
     "\n"
     "  --strict          exit with 1 after a warning too; use it before you stop a node\n"
     "\n"
@@ -525,6 +527,7 @@ static int report_finish(const struct cli_common *common, const cJSON *view, cJS
                          bool is_strict)
 {
     cli_compaction_health(common, view, report);
+    standby_presence_warn(findings_of(report, "warnings"), view);
     int exit_code = cli_service_health(common, view, report);
     if (exit_code != CLI_OK)
         return exit_code;

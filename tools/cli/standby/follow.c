@@ -129,9 +129,11 @@ static void round_tell(int rc)
 }
 
 /* The scrub keeps its rate with any interval. */
-static void rest_until(uint64_t until_ns)
+static void rest_until(uint64_t until_ns, bool has_new_cut)
 {
     do {
+        if (has_new_cut)
+            follow_servers_tell(&follower);
         if (follow_scrub(&follower))
             state_publish();
         standby_sleep_until(least(until_ns, standby_now_ns() + STANDBY_SECOND_NS));
@@ -154,9 +156,10 @@ static int rounds_run(const struct cli_common *common)
         round_tell(rc);
         /* A followed host answers when it has a newer cut, and so sets the pace. */
         if (rc != LEAT_OK)
-            rest_until(began_ns + retry_ns);
+            rest_until(began_ns + retry_ns, false);
         else
-            rest_until(follower.servers[follower.chosen].is_follower ? 0 : began_ns + interval_ns);
+            rest_until(follower.servers[follower.chosen].is_follower ? 0 : began_ns + interval_ns,
+                       true);
         retry_ns =
             rc == LEAT_OK ? BACKOFF_NS : least(2 * retry_ns, larger(interval_ns, BACKOFF_NS));
     }

@@ -10,9 +10,12 @@
 #include "base/compare.h"
 #include "standby/follower.h"
 
-#define CONNECT_NS (3 * STANDBY_SECOND_NS)
-#define SKIP_NS    (10 * STANDBY_SECOND_NS) /* a server that has timed out is not called */
-#define STAY_NS    (10 * STANDBY_SECOND_NS) /* with a server whose attempts fail (SB8) */
+#define CONNECT_NS   (3 * STANDBY_SECOND_NS)
+#define SKIP_NS      (10 * STANDBY_SECOND_NS) /* a server that has timed out is not called */
+#define STAY_NS      (10 * STANDBY_SECOND_NS) /* with a server whose attempts fail (SB8) */
+#define TELL_NS      (2 * STANDBY_SECOND_NS)
+#define TELL_WAIT_NS STANDBY_SECOND_NS
+#define TELL_REST    4u /* times as long as telling took */
 
 /* ---- --from ---- */
 
@@ -68,11 +71,11 @@ static uint64_t serial_min_of(const struct follower *follower, const struct foll
     return serial_min;
 }
 
-static int server_connect(struct follower *follower, struct follow_server *server)
+static int server_connect(struct follower *follower, struct follow_server *server, uint64_t wait_ns)
 {
     struct standby_link *link = &server->link;
     struct standby_message message;
-    link->silence_ns = CONNECT_NS;
+    link->silence_ns = wait_ns;
     int rc = standby_link_connect(link, &server->address.endpoint);
     if (rc != LEAT_OK || (rc = standby_link_greet(link, follower->config->node_id)) != LEAT_OK ||
         (rc = standby_link_hear(link, &server->node_id)) != LEAT_OK)
@@ -123,7 +126,7 @@ int follow_server_open(struct follower *follower, struct follow_server *server)
     if (standby_now_ns() < server->retry_ns)
         return FOLLOW_FAIL(follower, server->error, "%s: %s", server->address.name,
                            server->link.error);
-    int rc = server_connect(follower, server);
+    int rc = server_connect(follower, server, CONNECT_NS);
     return rc == LEAT_OK ? rc : follow_server_fail(follower, server, rc);
 }
 
@@ -147,6 +150,32 @@ void follow_servers_forget(struct follower *follower)
             standby_link_close(&server->link);
         if (server->link.socket < 0)
             server->node_id = 0;
+    }
+}
+
+/* No round needs this link, so a failure is not reported. */
+static void server_tell(struct follower *follower, struct follow_server *server)
+{
+    struct standby_link *link = &server->link;
+    link->until_ns = standby_now_ns() + CONNECT_NS;
+    if ((!server_is_linked(server) && server_connect(follower, server, TELL_WAIT_NS) != LEAT_OK) ||
+        standby_link_send(link, STANDBY_DONE, &(uint64_t){1}, 8) != LEAT_OK ||
+        standby_link_flush(link) != LEAT_OK)
+        standby_link_close(link);
+}
+
+/* Silent servers together delay the next round by about TELL_WAIT_NS. */
+void follow_servers_tell(struct follower *follower)
+{
+    uint64_t until_ns = standby_now_ns() + TELL_WAIT_NS;
+    for (uint32_t i = 0; i < follower->server_count && standby_now_ns() < until_ns; i++) {
+        struct follow_server *server = &follower->servers[i];
+        uint64_t began_ns = standby_now_ns();
+        if (server->is_follower || began_ns < server->next_tell_ns)
+            continue;
+        server_tell(follower, server);
+        server->next_tell_ns =
+            began_ns + TELL_NS + (standby_now_ns() - began_ns) * TELL_REST * follower->server_count;
     }
 }
 

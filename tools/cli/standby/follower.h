@@ -29,6 +29,7 @@ struct follow_server {
     bool is_follower;
     int error;               /* of the last connection; its line is in the link */
     uint64_t retry_ns;       /* it was silent, and is left alone until then */
+    uint64_t next_tell_ns;   /* when it is told again that this host follows (SB17) */
     struct standby_cut *cut; /* the last CUT of this link */
     size_t cut_bytes;
 };
@@ -101,6 +102,8 @@ void follow_servers_judge(struct follower *follower);
 /* For when no server has given a log. An address may belong to another node by now, so the next
  * attempt also asks each server that has no link (SB12). */
 void follow_servers_forget(struct follower *follower);
+/* SB17. Between rounds, while the last one has stored a cut: tells each server of that. */
+void follow_servers_tell(struct follower *follower);
 /* Makes the next server the chosen one. */
 void follow_servers_next(struct follower *follower);
 /* Gets a cut from the first server that gives one, and makes that the chosen one. The caller frees

@@ -35,7 +35,7 @@ enum standby_kind {
     STANDBY_READ = 4,    /* struct standby_range, one or more */
     STANDBY_FRAMES = 5,  /* whole frames of one segment. A PAD is the last, and has no body */
     STANDBY_END = 6,     /* int64_t: enum leat_error. After an error, a line and its zero */
-    STANDBY_DONE = 7,    /* uint64_t: 1 if the cut is stored. It ends the round */
+    STANDBY_DONE = 7,    /* uint64_t: 1 if the cut is stored. It ends the round, if there is one */
 };
 
 struct standby_head {

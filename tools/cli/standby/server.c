@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/system/http.h"
+#include "standby/presence.h"
 
 #define THREADS_MAX  128u
 #define HANDSHAKE_NS (5 * STANDBY_SECOND_NS)
@@ -51,6 +52,7 @@ static int take_answer(struct standby_session *session, uint64_t after_ns)
              : standby_fail(session->link.error, LEAT_ENOMEM, "no memory for a cut");
     free(session->sent);
     session->sent = cut;
+    session->is_in_round = true;
     return rc;
 }
 
@@ -125,6 +127,21 @@ static int read_answer(struct standby_session *session, const struct standby_mes
     return rc;
 }
 
+/* Outside a round, a DONE only tells that the follower has a new cut (SB17). */
+static void done_take(struct standby_session *session, bool is_stored)
+{
+    struct standby_server *server = &standby_server;
+    if (server->source->done)
+        server->source->done(session);
+    if (is_stored)
+        server->allowed[session->allowed_at].followed_ns = standby_now_ns();
+    if (is_stored && session->is_in_round) {
+        server->round_ns = standby_now_ns();
+        server->rounds++;
+    }
+    session->is_in_round = false;
+}
+
 static int message_answer(struct standby_session *session)
 {
     struct standby_message message;
@@ -135,11 +152,7 @@ static int message_answer(struct standby_session *session)
         return take_answer(session, message.value);
     if (message.head.kind == STANDBY_READ)
         return read_answer(session, &message);
-    if (standby_server.source->done)
-        standby_server.source->done(session);
-    if (message.value)
-        standby_server.round_ns = standby_now_ns();
-    standby_server.rounds += message.value;
+    done_take(session, message.value != 0);
     return LEAT_OK;
 }
 
@@ -161,6 +174,7 @@ static int session_admit(struct standby_session *session, uint32_t *ret_id)
     rc = standby_link_greet(link, at < server->allowed_count ? server->config->node_id : 0);
     if (at == server->allowed_count)
         return standby_fail(link->error, LEAT_EPERM, "node %u is not in --allow", *ret_id);
+    session->allowed_at = at;
     if (rc == LEAT_OK)
         rc = standby_link_secure(link, server->config, false, *ret_id,
                                  server->allowed[at].serial_min);
@@ -254,13 +268,34 @@ static void session_accept(struct standby_server *server)
         session_free(session);
 }
 
+static void presence_answer(const struct standby_server *server, int listener)
+{
+    struct standby_presence rows[LEAT_NODES_MAX];
+    for (uint32_t i = 0; i < server->allowed_count; i++) {
+        uint64_t followed_ns = server->allowed[i].followed_ns;
+        rows[i] = (struct standby_presence){
+            server->allowed[i].node_id, followed_ns != 0,
+            standby_now_ns() - (followed_ns != 0 ? followed_ns : server->began_ns)};
+    }
+    standby_presence_answer(listener, rows, server->allowed_count);
+}
+
 static void *listener_run(void *argument)
 {
     struct standby_server *server = argument;
+    int presence = -1;
     while (!standby_is_over()) {
-        if (poll(&(struct pollfd){server->listener, POLLIN, 0}, 1, 100) > 0)
+        if (presence < 0 && !server->source->is_follower)
+            presence = standby_presence_listen(server->config);
+        struct pollfd listeners[] = {{server->listener, POLLIN, 0}, {presence, POLLIN, 0}};
+        (void)poll(listeners, 2, 100);
+        if (listeners[0].revents != 0)
             session_accept(server);
+        if (listeners[1].revents != 0)
+            presence_answer(server, presence);
     }
+    if (presence >= 0)
+        close(presence);
     close(server->listener);
     server->threads--;
     return NULL;
@@ -317,7 +352,7 @@ int standby_server_start(const struct leat_config *config, const struct standby_
     struct standby_server *server = &standby_server;
     server->config = config;
     server->source = source;
-    server->round_ns = standby_now_ns();
+    server->round_ns = server->began_ns = standby_now_ns();
     server->listener =
         socket(server->address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (server->listener < 0 ||

@@ -24,6 +24,8 @@ struct standby_session {
     struct standby_walk walk;
     struct standby_cut *sent; /* the last CUT; NULL: none */
     void *source;             /* the source's own; zero at first */
+    uint32_t allowed_at;      /* its follower's place in --allow */
+    bool is_in_round;         /* it has got a cut, and sent no DONE since */
     char peer[64];
     char error[STANDBY_ERROR_BYTES];
 };
@@ -54,8 +56,10 @@ struct standby_server {
     struct {
         uint32_t node_id;
         uint64_t serial_min;
+        _Atomic uint64_t followed_ns; /* when it last told of a stored cut; 0: never (SB17) */
     } allowed[LEAT_NODES_MAX];
     int listener;
+    uint64_t began_ns;
     _Atomic uint64_t threads, followers, refusals, rounds, read_failures, sent_bytes,
         received_bytes;
     _Atomic uint64_t round_ns; /* when a follower last stored a cut, or the server started */
