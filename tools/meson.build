@@ -52,6 +52,7 @@ leat = executable('leat', 'cli/leat.c', standby_sources, standby_promote_sources
   'cli/backup/backup_chunk.c', 'cli/backup/backup_cipher.c', 'cli/backup/backup_client.c',
   'cli/backup/backup_copy.c', 'cli/backup/backup_images.c', 'cli/backup/backup_labels.c',
   'cli/backup/backup_manifest.c', 'cli/backup/backup_marks.c', 'cli/backup/backup_plan.c',
+  'cli/backup/backup_gaps.c',
   'cli/backup/backup_report.c', 'cli/backup/backup_select.c', 'cli/backup/backup_usable.c',
   'cli/backup/leat_backup.c', 'cli/backup/leat_restore.c', 'cli/backup/restore_consumers.c',
   'cli/backup/restore_namesake.c', 'cli/backup/restore_records.c', 'cli/backup/restore_start.c',

@@ -278,7 +278,7 @@ def backup3_restores(cluster):
     leat(node, "restore", dest, "--until", recorded["early"][-1]["time_ns"])
     check(restored_records(node, "orders") == recorded["early"], "the span before the gap")
     members.run(node, "log", "rm", "orders", "--yes")
-    leat(node, "restore", dest)
+    members.refused(node, "restore", dest, code=5, saying=["has a gap"])
     found = [[row["offset"], row["time_ns"], len(row["data"])] for row in restored_records(node, "orders")]
     check(found == recorded["late"], f"the span behind the gap: {found}")
     check(members.run(node, "tail", "orders", "--consumer", "billing").stdout == b"fourth\n", "the consumer")

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "backup/backup.h"
+#include "backup/backup_gaps.h"
 
 /* ---- verifying ---- */
 
@@ -65,7 +65,7 @@ static cJSON *add_named(cJSON *array, uint32_t id, const char *name)
 }
 
 /* `failure` is empty if the command succeeds. */
-static void report_json(const struct backup *backup, const char *failure)
+static void report_json(const struct backup *backup, int error, const char *failure)
 {
     cJSON *root = cJSON_CreateObject();
     cJSON_AddStringToObject(root, "path", backup->path);
@@ -98,7 +98,7 @@ static void report_json(const struct backup *backup, const char *failure)
         cJSON_AddBoolToObject(one, "settings_kept", log->keeps_settings);
     }
     if (failure[0])
-        cli_add_failure(root, LEAT_ENOLOG, failure);
+        cli_add_failure(root, error, failure);
     cli_put_json(root);
 }
 
@@ -135,18 +135,28 @@ static void report_table(const struct backup *backup)
 int backup_report(const struct backup *backup, bool needs_all, const char *summary)
 {
     char failure[512] = "";
+    bool has_restored = backup->common->changes_catalogue;
+    bool lacks_logs = needs_all && backup->failure_count > 0;
     cli_about_log = -1;
     for (size_t i = 0; i < backup->failure_count; i++)
         cli_warn(backup->common, "leat backup could not copy log '%s': it is older or missing",
                  backup->failures[i].name);
-    if (needs_all && backup->failure_count > 0)
+    size_t gap_count = backup_gaps_report(backup);
+    if (lacks_logs)
         (void)snprintf(
             failure, sizeof(failure),
             "%s: %s is incomplete: leat backup could not copy %zu of its logs; the others are %s",
             backup->common->name, backup->path, backup->failure_count,
-            backup->common->changes_catalogue ? "restored" : "intact");
+            has_restored ? "restored" : "intact");
+    else if (gap_count > 0)
+        (void)snprintf(failure, sizeof(failure), "%s: %s has a gap in %zu of its logs; %s",
+                       backup->common->name, backup->path, gap_count,
+                       has_restored ? "the records behind it are restored, and --run or --until "
+                                      "restores those before it"
+                                    : "its other records can be restored: back up more often or "
+                                      "raise the retention, and start a new directory");
     if (backup->common->json)
-        report_json(backup, failure);
+        report_json(backup, lacks_logs ? LEAT_ENOLOG : LEAT_ETRIMMED, failure);
     else
         report_table(backup);
     if (failure[0])

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "backup/backup.h"
+#include "backup/backup_gaps.h"
 #include "backup/backup_plan.h"
 #include "common/leat_view.h"
 
@@ -25,6 +26,7 @@ static const char help[] =
     "DEST. A later backup with the same DEST copies only the new records. leat restore reads "
     "DEST.\n"
     "A backup holds its logs as they all were at one instant.\n"
+    "It exits with 5 if records were trimmed before they were copied.\n"
     "\n" BACKUP_NAMES_HELP
     "  --verify         copy nothing: check every checksum of DEST, and that each service's log\n"
     "                   has a complete snapshot; lists the backups; needs no cluster\n"
@@ -106,17 +108,6 @@ static int logs_copy(struct backup *backup, bool is_last_pass)
                            : result;
 }
 
-static void warn_of_gap(const struct backup *backup, const struct backup_log *log)
-{
-    if (log->missed_records > 0 && !log->is_service && !backup_holds_state(log) &&
-        !backup_holds_offsets(log) && !backup_is_compacted(log) &&
-        log->label.role != LEAT_LABEL_IMAGE)
-        cli_warn(backup->common,
-                 "log '%s': %" PRIu64 " records were trimmed before they were copied: the backup "
-                 "continues at offset %" PRIu64,
-                 log->entry.name, log->missed_records, log->first_offset);
-}
-
 /* A log that failed keeps the state of its last whole copy, or is left out, and the manifest names
  * it until it is copied. A first backup finishes only if it has every log. */
 static int backup_finish(struct backup *backup)
@@ -133,7 +124,6 @@ static int backup_finish(struct backup *backup)
         log->selected = log->copied_ns != 0;
         if (log->plan.exit_code != CLI_OK)
             cli_say(log->plan.exit_code, "backup: log '%s' was not copied", log->entry.name);
-        warn_of_gap(backup, log);
     }
     if (!is_whole && backup->finished_ns == 0)
         return cli_say(failure, "backup: the backup is incomplete: run the command again, or "
@@ -252,7 +242,10 @@ static int backup_make(struct backup *backup, const struct backup_names *names)
                    backup->failure_count == 0 ? "the backup is complete"
                                               : "the backup lacks other logs",
                    cli_about_bytes(backup->moved_bytes, bytes));
-    return exit_code == CLI_OK ? backup_report(backup, false, summary) : exit_code;
+    if (exit_code == CLI_OK)
+        return backup_report(backup, false, summary);
+    (void)backup_gaps_report(backup);
+    return exit_code;
 }
 
 static int backup_check(struct backup *backup, const struct backup_names *names)
@@ -270,6 +263,7 @@ static int backup_check(struct backup *backup, const struct backup_names *names)
         exit_code = backup_require_usable(backup);
     if (exit_code != CLI_OK)
         return exit_code;
+    backup_gaps_count_all(backup);
     return backup_report(backup, !backup_has_names(names) || backup_selection_has_failed(backup),
                          !backup_has_names(names) ? "the backup is intact"
                                                   : "these logs are intact");

@@ -14,6 +14,7 @@
 
 #include "leat/admin.h"
 #include "log/leat_tier.h"
+#include "backup/backup_gaps.h"
 #include "backup/restore_namesake.h"
 #include "backup/restore_start.h"
 #include "client/history.h"
@@ -508,6 +509,7 @@ static int restore_run(struct restore *restore)
                                     "run the command again to continue");
     }
     bool needs_all = !backup_has_names(&restore->names) || backup_selection_has_failed(backup);
+    backup_gaps_count_restored(backup);
     return backup_report(backup, needs_all, "the restore is complete");
 }
 
