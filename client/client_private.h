@@ -228,12 +228,14 @@ struct leat_client {
     uint64_t wake_timer_ns; /* it is set to; 0: not set */
     uint64_t wake_look_ns;
     uint64_t wake_look_count;   /* how often the timer was set for that look */
+    uint32_t wake_checks;       /* of the socket, since the look before that one */
     uint64_t wake_attach_count; /* that wake_event is of */
     uint64_t wake_armed;
     struct leat_spin spin;
     uint64_t wake_follows;       /* leat_ring_log_bit() of the logs that are watched or read */
     uint64_t wake_unread_ns;     /* since when a log has news that no call has seen; 0: none has */
     struct leat_reader *readers; /* the open ones, as a list */
+    uint32_t topic_readers;      /* open ones */
 
     bool is_nonblocking;
     struct client_tasks tasks;

@@ -10,7 +10,7 @@ client_sources = files(
   'append/chain.c', 'append/close.c', 'append/level.c', 'append/linger.c',
   'append/stamp.c', 'append/txn.c',
   'read/reader.c', 'read/reader_bytes.c', 'read/reader_memory.c',
-  'read/reader_open.c', 'read/reader_seek.c', 'read/tail.c',
+  'read/reader_ahead.c', 'read/reader_open.c', 'read/reader_seek.c', 'read/tail.c',
   'read/expansion.c', 'read/reader_compressed.c',
   'read/reader_wait.c', 'read/scout.c', 'read/txn_read.c', 'read/verdicts.c', 'read/watch.c',
   'bookmark/resume.c', 'bookmark/rules.c', 'bookmark/take.c', 'bookmark/witness.c',

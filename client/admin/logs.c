@@ -12,6 +12,7 @@
 #include "admin/logs_private.h"
 #include "include/client/catalogue.h"
 #include "include/client/grants.h"
+#include "read/reader_private.h"
 
 #define LOGS_CHANGE_NS (12000 * CLIENT_MS) /* the node gives up after ten seconds */
 #define LOGS_SEGMENT   (16u << 20)
@@ -330,6 +331,11 @@ int leat_tail(struct leat_client *client, uint32_t log, enum leat_ack level, uin
     if (rc != LEAT_OK)
         return rc;
     client_reply_close(&reply);
+    /* The copy that has answered may give way to a shorter one, whose end is not the log's. */
+    for (struct leat_reader *reader = client->readers; reader; reader = reader->next_open) {
+        if (reader->log_id == log && level == LEAT_ACK_DURABLE)
+            reader_expect(reader, reply.head.position);
+    }
     if (ret_position)
         *ret_position = reply.head.position;
     if (ret_offset)

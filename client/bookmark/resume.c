@@ -119,7 +119,7 @@ static int resume_find(void *argument)
     const struct resume_place place = bookmark_resume(&reader->resumed, witness, &history);
     reader->resume_offset = place.offset;
     if (place.kind == RESUME_LATER)
-        return client_arena_is_deleted(reader->arena) ? LEAT_ENOLOG : LEAT_ENONODE;
+        return client_log_is_deleted(reader->arena) ? LEAT_ENOLOG : LEAT_ENONODE;
     return place.kind == RESUME_IF_OLDER ? fork_confirm(reader, &reader->resume_offset) : LEAT_OK;
 }
 
@@ -178,6 +178,7 @@ static int resume_run(struct leat_reader *reader)
 static void resume_later(struct leat_reader *reader, const struct leat_bookmark *bookmark)
 {
     reader->resumed = *bookmark;
+    reader->checks_offset = false;
     reader->resume = bookmark->offset > 0 ? resume_run : NULL;
 }
 

@@ -15,7 +15,6 @@
 #include "include/client/stamp.h"
 
 #define READ_BYTES (64u << 10)
-#define REFRESH_NS (1000 * CLIENT_MS) /* between two looks for added partitions */
 #define RETRY_NS   (10 * CLIENT_MS)
 
 struct leat_feed {
@@ -29,8 +28,6 @@ struct leat_feed {
     uint64_t *ends; /* for each partition; NULL: it follows */
     /* Likewise: 1 + the offset of a record that was taken beyond the end, and dropped; 0: none. */
     uint64_t *dropped;
-    struct client_task *refresh;
-    uint64_t refresh_ns;
     int error; /* for the next read; LEAT_ENOMEM stays, because a record was lost */
     uint32_t error_partition;
     bool is_renewing;
@@ -43,7 +40,6 @@ void leat_feed_close(struct leat_feed *feed)
     if (!feed)
         return;
     client_tasks_stop(feed->client, feed);
-    client_task_drop(&feed->refresh);
     client_child_remove(&feed->child);
     leat_reader_close(feed->reader);
     leat_topic_reader_close(feed->lanes);
@@ -155,7 +151,6 @@ static int open_run(void *argument)
     if (!feed)
         return LEAT_ENOMEM;
     feed->client = call->client;
-    feed->refresh_ns = client_now_ns() + REFRESH_NS;
     int rc = options->topic ? open_topic(call, feed, options->topic) : LEAT_OK;
     bool has_ends = !options->group && !(options->flags & LEAT_FEED_FOLLOW);
     if (rc == LEAT_OK && has_ends && !resume->bookmarks)
@@ -174,7 +169,10 @@ static int open_run(void *argument)
     for (uint32_t i = 0; feed->ends && options->from == LEAT_FROM_END && i < feed_count(feed); i++)
         feed->ends[i] = 0;
     for (uint32_t i = 0; feed->ends && feed->lanes && i < feed_count(feed); i++)
-        feed->lanes->lanes[i].is_paused = feed->ends[i] == 0 && !feed_reader(feed, i)->resume;
+        feed->lanes->lanes[i].is_paused =
+            feed->ends[i] == 0 && !reader_is_unchecked(feed_reader(feed, i));
+    if (feed->lanes)
+        feed->lanes->is_bounded = has_ends;
     if (feed->reader)
         reader_heed_verdicts(feed->reader, 0);
     LEAT_ASSERT(!!feed->reader + !!feed->lanes + !!feed->group == 1);
@@ -361,7 +359,7 @@ static int log_fill(struct leat_feed *feed, struct sink *sink)
     struct leat_reader *reader = feed->reader;
     struct leat_record record;
     uint64_t end = feed->ends ? feed->ends[0] : UINT64_MAX;
-    bool has_ended = !reader->resume && leat_reader_offset(reader) >= end;
+    bool has_ended = !reader_is_unchecked(reader) && leat_reader_offset(reader) >= end;
     int rc = has_ended ? LEAT_EEND : leat_reader_next(reader, &record);
     while (rc == LEAT_OK) {
         size_t at = sink->used;
@@ -387,7 +385,7 @@ static bool lane_has_ended(const struct leat_feed *feed, uint32_t partition, uin
 {
     const struct topic_lane *lane = &feed->lanes->lanes[partition];
     return offset >= feed->ends[partition] && !lane->reader->is_in_image && !lane->task &&
-           !lane->reader->resume;
+           !reader_is_unchecked(lane->reader);
 }
 
 static bool lanes_have_ended(struct leat_feed *feed)
@@ -401,30 +399,12 @@ static bool lanes_have_ended(struct leat_feed *feed)
     return have_ended;
 }
 
-static int refresh_run(void *feed)
-{
-    return leat_topic_refresh(((struct leat_feed *)feed)->topic);
-}
-
-/* Its errors are also the readers'. */
-static void lanes_refresh(struct leat_feed *feed)
-{
-    uint64_t now_ns = client_now_ns();
-    if (now_ns >= feed->refresh_ns && !client_is_forked(feed->client) &&
-        client_task_try(feed->client, &feed->refresh, refresh_run, feed) != LEAT_EPENDING)
-        feed->refresh_ns = now_ns + REFRESH_NS;
-    if (!feed->refresh)
-        client_remind(feed->client, feed->refresh_ns);
-}
-
 static int topic_fill(struct leat_feed *feed, struct sink *sink)
 {
     struct leat_record record;
     uint32_t partition = 0;
     int rc = LEAT_OK;
     LEAT_ASSERT(feed->lanes || !feed->ends);
-    if (feed->lanes && !feed->ends)
-        lanes_refresh(feed);
     while (rc == LEAT_OK && !sink_is_full(sink)) {
         rc = feed->group ? group_next(feed->group, true, &record, &partition)
                          : leat_topic_reader_next(feed->lanes, &record, &partition);

@@ -23,6 +23,12 @@ static inline bool client_arena_is_replaced(const struct leat_arena_header *aren
     return __atomic_load_n(&arena->flags, __ATOMIC_ACQUIRE) & LEAT_ARENA_REPLACED;
 }
 
+/* Not only this node's copy is gone. */
+static inline bool client_log_is_deleted(const struct leat_arena_header *arena)
+{
+    return client_arena_is_deleted(arena) && !client_arena_is_replaced(arena);
+}
+
 /* Changes when a commit position, the leadership or the count of rollbacks does. */
 static inline uint64_t client_arena_version(const struct leat_arena_header *arena)
 {

@@ -14,6 +14,8 @@
 
 #define WAKE_UNREAD_NS     20000u
 #define WAKE_UNREAD_MAX_NS (1000 * CLIENT_MS)
+#define WAKE_TOPICS_NS     (1000 * CLIENT_MS)
+#define WAKE_CHECKS        4u /* between two looks, and one for each reader that arms */
 
 static bool wake_add(const struct leat_client *client, int descriptor, uint32_t events)
 {
@@ -170,14 +172,36 @@ static bool wake_has_results(const struct leat_client *client)
             client_load(&rings->answers->closed.value) != 0);
 }
 
+/* One turn of an event loop arms a few times. So many may check the socket. */
+static uint32_t wake_checks_max(const struct leat_client *client)
+{
+    uint32_t count = WAKE_CHECKS;
+    for (const struct leat_reader *reader = client->readers; reader && !client->is_nonblocking;
+         reader = reader->next_open)
+        count++;
+    return count;
+}
+
+/* A client that only follows logs checks at once, or the timer's own wake-up would need the timer
+ * again, and an idle loop would never rest. */
+static bool wake_needs_look(struct leat_client *client)
+{
+    if (client->driven_ns <= client->looked_ns || (client->in_flight == 0 && !client->wake_follows))
+        return false;
+    if (client->in_flight > 0 || client->wake_checks >= wake_checks_max(client))
+        return true;
+    client->wake_checks++;
+    return client_node_is_gone(client);
+}
+
 /* The node may have died since the last look, and an edge-triggered loop is told that only once. So
- * the timer covers the next look while appends are in flight. If that comes about twice before the
- * same look, the timer stays. Otherwise each append of a busy client would set it and clear it. */
+ * the timer covers the next look. If that comes about twice before the same look, the timer stays.
+ * Otherwise each append of a busy client would set it and clear it. */
 static bool wake_times_look(struct leat_client *client, uint64_t look_ns)
 {
-    bool is_needed = client->in_flight > 0 && client->driven_ns > client->looked_ns;
     if (client->wake_look_ns != look_ns)
-        client->wake_look_count = 0;
+        client->wake_look_count = client->wake_checks = 0;
+    bool is_needed = wake_needs_look(client);
     client->wake_look_ns = look_ns;
     client->wake_look_count += is_needed && client->wake_timer_ns != look_ns;
     return is_needed || client->wake_look_count > 1;
@@ -200,6 +224,10 @@ static void wake_set_timer(struct leat_client *client, uint64_t now_ns)
     const uint64_t look_ns = client->looked_ns + CLIENT_LOOK_NS;
     if (client->state == CLIENT_UP && look_ns < due_ns && wake_times_look(client, look_ns))
         due_ns = look_ns;
+    /* No log tells a topic reader of added partitions, so it must be called to look for them. */
+    if (client->state == CLIENT_UP && client->topic_readers > 0 &&
+        client->looked_ns + WAKE_TOPICS_NS < due_ns)
+        due_ns = client->looked_ns + WAKE_TOPICS_NS;
     if (client->state == CLIENT_DOWN && client->retry_ns < due_ns)
         due_ns = client->retry_ns;
     if (client->state == CLIENT_UP && client->rings.extension.due_ns < due_ns)

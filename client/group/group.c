@@ -22,7 +22,6 @@
 #define WRITE_NS     SECOND_NS        /* for a renewal */
 #define LOOK_NS      CLIENT_MS        /* between two looks at the group's log, while records come */
 #define IDLE_NS      (20 * CLIENT_MS) /* the least between idle looks, and probes of log time */
-#define REFRESH_NS   (SECOND_NS / 2)  /* between two looks at the number of partitions */
 #define BACKOFF_NS   200000u          /* doubles with each lost race, six times */
 
 /* ---- lanes ---- */
@@ -363,7 +362,7 @@ static int group_step(struct leat_group *group, uint64_t now_ns)
     group->stepped_ns = now_ns;
     if (now_ns >= group->refresh_ns + (write_is_due(group, now_ns) ? WRITE_NS : 0)) {
         int rc = leat_topic_refresh(group->topic);
-        group->refresh_ns = client_now_ns() + REFRESH_NS;
+        group->refresh_ns = client_now_ns() + TOPIC_REFRESH_NS;
         if (rc == LEAT_ENOLOG)
             return rc;
     }

@@ -69,13 +69,9 @@ static int places_find(struct leat_topic *topic, enum leat_from from, uint64_t v
                        uint64_t deadline_ns, struct consumer_places *places)
 {
     for (uint32_t i = 0; i < topic->count; i++) {
-        uint64_t offset = 0, end = UINT64_MAX;
-        int rc = leat_topic_offset(topic, i, from, value, topic_time_left(deadline_ns), &offset);
-        if (rc == LEAT_OK && from == LEAT_FROM_OFFSET)
-            rc = topic_log_end(topic->client, topic->logs[i], deadline_ns, NULL, &end);
+        int rc = history_start(topic, i, from, value, deadline_ns, &places->offsets[i]);
         if (rc != LEAT_OK)
             return rc;
-        places->offsets[i] = offset < end ? offset : end;
         places->stamps[i] = history_stamp(topic, i, places->offsets[i]);
     }
     return LEAT_OK;

@@ -161,6 +161,7 @@ static void note_durable(struct leat_reader *reader)
 static int roll_back(struct leat_reader *reader)
 {
     reader->records.count = 0;
+    reader->checks_offset = false;
     if (reader->given.position != 0)
         reader->durable = reader->sure;
     reader->given.position = reader->later.position = 0;
@@ -260,6 +261,8 @@ static void look_after_node(struct leat_reader *reader)
     if (reader->client->is_nonblocking)
         return; /* leat_poll does */
     client_drive(reader->client, client_now_ns());
+    if (!reader->is_counted)
+        (void)reader_count(reader);
     client_arm(reader->client, client_now_ns());
 }
 
@@ -294,7 +297,7 @@ static int move_to_oldest(struct leat_reader *reader)
     reader->from = LEAT_FROM_START;
     int rc = reader_locate(reader);
     if (reader_is_for_later(rc) && stood.position < client_load(&reader->arena->base_pos.value) &&
-        !client_arena_is_deleted(reader->arena)) { /* the next call comes here again */
+        !client_log_is_deleted(reader->arena)) { /* the next call comes here again */
         reader->placed = true;
         reader->chain = stood;
         look_after_node(reader);
@@ -440,7 +443,7 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
     reader->is_at_end = false;
     reader->stored.bytes = NULL;
     int rc = reader_ready(reader);
-    bool deleted = reader->arena && client_arena_is_deleted(reader->arena); /* before the commit */
+    bool deleted = reader->arena && client_log_is_deleted(reader->arena); /* before the commit */
     while (rc == LEAT_OK) {
         if (ret_record ? give_record(reader, ret_record) : reader_is_within_frame(reader))
             return LEAT_OK;
@@ -485,6 +488,10 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
     }
     if (rc == LEAT_EAGAIN && deleted)
         return LEAT_ENOLOG; /* all that it held was given */
+    if (rc == LEAT_EAGAIN && !reader->arena)
+        rc = LEAT_ENONODE;
+    if (rc == LEAT_EAGAIN && reader->checks_offset && (rc = reader_check_offset(reader)) == LEAT_OK)
+        return reader_next(reader, ret_record);
     if (rc == LEAT_EAGAIN || rc == LEAT_ENONODE) {
         if (reader->placed)
             note_durable(reader);

@@ -32,26 +32,46 @@ static int reader_place(struct leat_reader *reader)
     /* damage is the next call's, which has it repaired */
     bool later =
         reader_is_for_later(rc) || (reader_is_damage(rc) && reader->file_pos != READER_NO_SEGMENT);
-    return later && reader->arena ? LEAT_OK : rc;
+    return later && (reader->arena || (reader->from != LEAT_FROM_END && !reader->is_held)) ? LEAT_OK
+                                                                                           : rc;
+}
+
+/* Any other start can be found later. The end moves, so it waits for a node that restarts, or that
+ * has ended the connection because a replica has moved. */
+static int reader_place_patiently(struct leat_reader *reader)
+{
+    uint64_t deadline_ns = client_wait_end_ns(client_now_ns() + CLIENT_ATTACH_NS);
+    int rc = reader_place(reader);
+    while (rc == LEAT_EAGAIN && reader->from == LEAT_FROM_END && !client_is_late(deadline_ns)) {
+        client_sleep(CLIENT_MS);
+        client_drive(reader->client, client_now_ns());
+        rc = reader_place(reader);
+    }
+    return rc;
+}
+
+int reader_count(struct leat_reader *reader)
+{
+    uint32_t place;
+    struct leat_client *client = reader->client;
+    int rc = client_log(client, reader->log_id, &place);
+    reader->is_counted = rc == LEAT_OK;
+    if (reader->is_counted && client->logs[place].readers++ == 0 && client->is_nonblocking)
+        client_remind(client, 0); /* to be armed for this log */
+    return rc;
 }
 
 /* Where it may not wait, its first leat_reader_next maps and places it. The end moves meanwhile. */
 static int reader_begin(struct leat_reader *reader)
 {
-    uint32_t place;
     struct leat_client *client = reader->client;
-    int rc = client_may_wait(client)         ? reader_place(reader)
+    int rc = client_may_wait(client)         ? reader_place_patiently(reader)
              : reader->from == LEAT_FROM_END ? LEAT_EBLOCKS
                                              : LEAT_OK;
     if (rc != LEAT_OK)
         return rc;
-    rc = client_log(client, reader->log_id, &place);
-    reader->is_counted = rc == LEAT_OK;
-    if (rc != LEAT_OK)
-        return client->is_nonblocking ? rc : LEAT_OK;
-    if (client->logs[place].readers++ == 0 && client->is_nonblocking)
-        client_remind(client, 0); /* to be armed for this log */
-    return LEAT_OK;
+    rc = reader_count(reader);
+    return client->is_nonblocking ? rc : LEAT_OK; /* a blocking client's is counted when it waits */
 }
 
 int reader_open(struct leat_client *client, uint32_t log, enum leat_from from, uint64_t value,
@@ -66,7 +86,7 @@ int reader_open_held(struct leat_client *client, uint32_t log, enum leat_from fr
 {
     if (client_is_forked(client))
         return LEAT_EFORK;
-    uint32_t flags = level & (LEAT_READ_UNCOMMITTED | CLIENT_READ_DELETED);
+    uint32_t flags = level & (LEAT_READ_UNCOMMITTED | LEAT_READ_UNCHECKED | CLIENT_READ_DELETED);
     level = (enum leat_ack)(level & ~flags);
     if ((level != LEAT_ACK_DURABLE && level != LEAT_ACK_REPLICATED) ||
         (from != LEAT_FROM_OFFSET && from != LEAT_FROM_START && from != LEAT_FROM_END &&
@@ -84,6 +104,8 @@ int reader_open_held(struct leat_client *client, uint32_t log, enum leat_from fr
     reader->heeded = flags & LEAT_READ_UNCOMMITTED ? 0 : STAMP_PROVISIONAL;
     reader->from = from;
     reader->value = from == LEAT_FROM_OFFSET ? value : 0;
+    reader->checks_offset = reader->value > 0 && !(flags & LEAT_READ_UNCHECKED);
+    reader->resumed.offset = reader->checks_offset ? value : 0;
     reader->time_from_ns = from == LEAT_FROM_TIME ? value : 0;
     reader->segment = -1;
     reader->store_until_ns = store_until_ns;

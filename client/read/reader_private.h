@@ -72,6 +72,7 @@ struct leat_reader {
     enum leat_from from;   /* !placed: where to go */
     uint64_t value;        /* records of lower offsets are passed over */
     uint64_t time_from_ns; /* and those of lower times */
+    bool checks_offset;    /* the log is not known yet to reach the offset at which it was opened */
     struct leat_chain chain;
     bool is_proved; /* no cut was told since the chain was last seen to go on */
     struct leat_chain durable;
@@ -160,9 +161,29 @@ static inline uint64_t reader_start_offset(const struct leat_reader *reader)
 static inline void reader_move(struct leat_reader *reader, uint64_t offset)
 {
     reader->from = LEAT_FROM_OFFSET;
-    reader->placed = false;
+    reader->placed = reader->checks_offset = false;
     reader->pending = LEAT_OK;
     reader->value = reader->image_offset = reader->begin_offset = offset;
+}
+
+/* See client_reader_expect(). */
+static inline void reader_expect(struct leat_reader *reader, uint64_t position)
+{
+    if (reader->committed < position)
+        reader->committed = position;
+}
+
+/* The offset at which it was opened may lie beyond the log's end. */
+static inline bool reader_may_be_ahead(const struct leat_reader *reader)
+{
+    return reader->checks_offset && reader->value == reader->resumed.offset &&
+           (!reader->placed || reader->chain.next_offset < reader->value);
+}
+
+/* It may still give LEAT_EROLLBACK for the place at which it was opened. */
+static inline bool reader_is_unchecked(const struct leat_reader *reader)
+{
+    return reader->resume || reader_may_be_ahead(reader);
 }
 
 /* A durable place in the reader's mapping, for reader_locate() and reader_step(). The caller frees
@@ -226,6 +247,12 @@ int reader_in_task(struct leat_reader *reader, int (*run)(void *reader));
 int reader_run_task(struct leat_client *client, struct client_task **task, int (*run)(void *),
                     void *argument);
 
+/* ---- reader_ahead.c ---- */
+
+/* For a reader with `checks_offset` at the end of its node's copy. LEAT_OK: read again. Errors:
+ * EROLLBACK (it has moved to offset 0), ENONODE (there is no answer yet), and as leat_tail. */
+int reader_check_offset(struct leat_reader *reader);
+
 /* ---- reader_compressed.c ---- */
 
 /* Prepares `records` for the COMPRESSED frame in `buffer`. After LEAT_EMALFORMED the reader stands
@@ -276,6 +303,8 @@ int reader_locate(struct leat_reader *reader);
 
 /* ---- reader_open.c ---- */
 
+/* Has the client's descriptor follow the reader's log. Errors: as client_log(). */
+int reader_count(struct leat_reader *reader);
 /* leat_reader_open of a reader with this store_until_ns. */
 int reader_open(struct leat_client *client, uint32_t log, enum leat_from from, uint64_t value,
                 enum leat_ack level, uint64_t store_until_ns, struct leat_reader **ret_reader);

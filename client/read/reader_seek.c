@@ -122,7 +122,7 @@ static int seek_segment(struct leat_reader *reader, uint64_t first, uint64_t las
     }
     if (first == oldest && (rc = base_chain(reader, first, &best)) != LEAT_OK)
         return rc;
-    if (!seek->by_time && !seek_is_behind(seek, best.next_offset, best.last_time_ns))
+    if (best.next_offset > 0 && !seek_is_behind(seek, best.next_offset, best.last_time_ns))
         reader->pending = LEAT_ETRIMMED;
     *ret_chain = best;
     return LEAT_OK;
@@ -331,7 +331,7 @@ static void origin_look(struct leat_reader *reader, uint64_t commit_d)
     reader->chain = start;
 }
 
-/* TR1. The oldest record, and the first one of a time, lie no lower than the start offset. */
+/* TR1. The oldest record lies no lower than the start offset. */
 static int deleted_pass(struct leat_reader *reader, uint64_t first, uint64_t commit)
 {
     const struct seek seek = {.value = reader_start_offset(reader)};
@@ -351,8 +351,12 @@ static int locate_in(struct leat_reader *reader, const struct seek *seek, uint64
              : first % reader->shape.segment_bytes == 0
                  ? base_chain(reader, first, &reader->chain)
                  : frame_chain(reader, first, &reader->chain);
-    if (rc == LEAT_OK && reader->from != LEAT_FROM_OFFSET)
+    if (rc == LEAT_OK && reader->from != LEAT_FROM_OFFSET && !seek->by_time)
         rc = deleted_pass(reader, first, commit);
+    /* Only an ORIGIN frame lies before it, and the records that it stands for have no time. */
+    if (rc == LEAT_OK && seek->by_time && reader->chain.next_offset > 0 &&
+        reader->chain.last_time_ns == 0)
+        reader->pending = LEAT_ETRIMMED;
     if (rc == LEAT_ECHAIN)
         reader_forget_segment(reader); /* what is repaired is another file */
     if (rc != LEAT_OK)
@@ -372,7 +376,7 @@ static int locate_in(struct leat_reader *reader, const struct seek *seek, uint64
     if (reader->from != LEAT_FROM_OFFSET && reader->placed_offset < reader_start_offset(reader) &&
         reader->placed_offset < reader->value)
         reader->placed_offset = reader->value;
-    if (!reader->has_begun)
+    if (!reader->has_begun && !(seek->by_time && reader->pending == LEAT_ETRIMMED))
         reader->begin_offset = reader->placed_offset;
     reader->has_begun = true;
     return LEAT_OK;

@@ -71,8 +71,6 @@ static int reader_try(struct leat_reader *reader, struct leat_record *ret_record
         if (reader_is_damage(rc) || (reader_is_for_later(rc) && client->tasks.is_wanted))
             rc = reader_in_task(reader, reader_peek);
     }
-    if (rc == LEAT_EAGAIN && !reader->arena)
-        rc = LEAT_ENONODE;
     if (rc == LEAT_ENONODE || rc == LEAT_EVERIFYING)
         client_remind(client, client_now_ns() + RETRY_NS);
     return rc;
@@ -80,8 +78,7 @@ static int reader_try(struct leat_reader *reader, struct leat_record *ret_record
 
 void client_reader_expect(struct leat_reader *reader, uint64_t position)
 {
-    if (reader->committed < position)
-        reader->committed = position;
+    reader_expect(reader, position);
 }
 
 int leat_reader_next(struct leat_reader *reader, struct leat_record *ret_record)

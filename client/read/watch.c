@@ -89,7 +89,7 @@ int leat_log_info(struct leat_client *client, uint32_t log_id, struct leat_log_i
     rc = client_arena_refusal(header);
     if (rc != LEAT_OK)
         return rc;
-    if (client_arena_is_deleted(header))
+    if (client_log_is_deleted(header))
         return LEAT_ENOLOG;
     if (!leadership_read(header, &now))
         now.leader_node = 0;
@@ -199,7 +199,7 @@ int leat_wait_position(struct leat_client *client, uint32_t log_id, uint64_t pos
         int rc = client_log(client, log_id, &place);
         if (rc == LEAT_OK) {
             const struct leat_arena_header *header = client->logs[place].header;
-            bool deleted = client_arena_is_deleted(header); /* before the commit: it is the last */
+            bool deleted = client_log_is_deleted(header); /* before the commit: it is the last */
             const struct leat_arena_word *commit =
                 level == LEAT_ACK_DURABLE ? &header->commit_d : &header->commit_r;
             rc = client_arena_refusal(header);

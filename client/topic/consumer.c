@@ -244,11 +244,17 @@ static int consumer_begin(struct leat_consumer *consumer, enum leat_from from, u
     rc = history_begin(consumer->topic, from, value, deadline_ns, &places);
     if (rc != LEAT_OK)
         return rc;
-    for (uint32_t i = 0; i < consumer->topic->count; i++)
+    for (uint32_t i = 0; i < consumer->topic->count; i++) {
+        if (from == LEAT_FROM_OFFSET && places.offsets[i] < value)
+            topic_explain(why, LEAT_OK,
+                          "offset %" PRIu64 " is beyond the end of log %" PRIu32
+                          ": the consumer begins at offset %" PRIu64,
+                          value, consumer->topic->logs[i], places.offsets[i]);
         consumer->resumes[i] = (struct consumer_resume){
             .offset = places.offsets[i],
             .stamp = places.stamps[i],
             .is_deferred = places.offsets[i] == 0 && places.stamps[i] == STAMP_AHEAD};
+    }
     rc = consumer_store(consumer, &places, topic_time_left(deadline_ns));
     if (rc == LEAT_ECONDITION)
         return consumer_load(consumer, deadline_ns, why);

@@ -47,7 +47,8 @@ static int look_once(const struct source *source, enum leat_from from, uint64_t 
     struct leat_reader *reader;
     struct leat_record record = {0};
     int rc = reader_open(source->client, source->log, from, value,
-                         LEAT_ACK_DURABLE | LEAT_READ_UNCOMMITTED, source->store_until_ns, &reader);
+                         LEAT_ACK_DURABLE | LEAT_READ_UNCOMMITTED | LEAT_READ_UNCHECKED,
+                         source->store_until_ns, &reader);
     if (rc != LEAT_OK)
         return rc;
     leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
@@ -120,6 +121,19 @@ uint64_t history_stamp(const struct leat_topic *topic, uint32_t partition, uint6
     return stamp_find(&source, offset, 0);
 }
 
+int history_start(struct leat_topic *topic, uint32_t partition, enum leat_from from, uint64_t value,
+                  uint64_t deadline_ns, uint64_t *ret_offset)
+{
+    uint64_t offset = 0, end = UINT64_MAX;
+    int rc =
+        leat_topic_offset(topic, partition, from, value, topic_time_left(deadline_ns), &offset);
+    if (rc == LEAT_OK && from == LEAT_FROM_OFFSET && offset > 0)
+        rc = topic_log_end(topic->client, topic->logs[partition], deadline_ns, NULL, &end);
+    if (rc == LEAT_OK)
+        *ret_offset = offset < end ? offset : end;
+    return rc;
+}
+
 int history_begin(struct leat_topic *topic, enum leat_from from, uint64_t value,
                   uint64_t deadline_ns, struct consumer_places *places)
 {
@@ -129,8 +143,7 @@ int history_begin(struct leat_topic *topic, enum leat_from from, uint64_t value,
         struct sight first = {.offset = 0};
         int rc = from == LEAT_FROM_START && source.image_log == 0
                      ? look(&source, from, 0, &first)
-                     : leat_topic_offset(topic, i, from, value, topic_time_left(deadline_ns),
-                                         &first.offset);
+                     : history_start(topic, i, from, value, deadline_ns, &first.offset);
         if (rc != LEAT_OK && rc != LEAT_EVERIFYING)
             return rc;
         places->offsets[i] = first.offset;

@@ -71,6 +71,9 @@ struct consumer_resume {
 
 /* The stamp of an offset, as far as this node can tell at once. */
 uint64_t history_stamp(const struct leat_topic *topic, uint32_t partition, uint64_t offset);
+/* leat_topic_offset, but not beyond the end: the consumer would pass over the next records. */
+int history_start(struct leat_topic *topic, uint32_t partition, enum leat_from from, uint64_t value,
+                  uint64_t deadline_ns, uint64_t *ret_offset);
 /* The offsets and stamps of a new consumer. Errors: as leat_topic_offset. */
 int history_begin(struct leat_topic *topic, enum leat_from from, uint64_t value,
                   uint64_t deadline_ns, struct consumer_places *places);

@@ -30,6 +30,7 @@ static struct leat_topic *topic_new(struct leat_client *client,
     topic->label = *topic_label_of(catalogue, log);
     topic->owner_uid = log->owner_uid;
     topic->created_ns = log->created_ns;
+    topic->opened_ns = client_now_ns();
     return topic;
 }
 

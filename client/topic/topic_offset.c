@@ -7,8 +7,13 @@
 #include "read/reader_private.h"
 #include "topic/topic_private.h"
 
+struct found {
+    uint64_t offset;
+    uint64_t gap_end; /* wanted records before this offset may be gone; 0: none are */
+};
+
 static int offset_search(struct leat_client *client, uint32_t log, enum leat_from from,
-                         uint64_t value, uint64_t end_position, uint64_t *ret_offset)
+                         uint64_t value, uint64_t end_position, struct found *found)
 {
     struct leat_reader *reader;
     struct leat_record record;
@@ -18,18 +23,17 @@ static int offset_search(struct leat_client *client, uint32_t log, enum leat_fro
         return rc;
     leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
     client_reader_expect(reader, end_position);
-    do
-        rc = leat_reader_next(reader, &record);
-    while (rc == LEAT_ETRIMMED);
+    while ((rc = leat_reader_next(reader, &record)) == LEAT_ETRIMMED)
+        found->gap_end = leat_reader_offset(reader);
     if (rc == LEAT_OK || rc == LEAT_EAGAIN)
-        *ret_offset = rc == LEAT_OK ? record.offset : leat_reader_offset(reader);
+        found->offset = rc == LEAT_OK ? record.offset : leat_reader_offset(reader);
     leat_reader_close(reader);
     return rc == LEAT_EAGAIN ? LEAT_OK : rc;
 }
 
 /* The time lies at or before the partition's oldest record, so the image is read up to it. */
 static int image_search(struct leat_topic *topic, uint32_t partition, uint64_t time_ns,
-                        uint64_t deadline_ns, uint64_t *offset)
+                        uint64_t deadline_ns, struct found *found)
 {
     struct topic_lane lane = {0};
     struct leat_record record = {0};
@@ -37,15 +41,27 @@ static int image_search(struct leat_topic *topic, uint32_t partition, uint64_t t
                              READER_STORE_PATIENT);
     if (rc != LEAT_OK)
         return rc;
+    uint64_t gap_end = 0;
+    bool has_older = false;
     do {
         lane.has_keys = false; /* it builds no table */
         rc = topic_lane_next(&lane, &record);
+        if (rc == LEAT_ETRIMMED)
+            gap_end = leat_reader_offset(lane.reader);
+        if (rc == LEAT_OK && record.time_ns < time_ns) {
+            has_older = true;
+            gap_end = 0;
+        }
     } while (rc == LEAT_OK
                  ? record.time_ns < time_ns
                  : rc == LEAT_ETRIMMED ||
                        (rc != LEAT_EAGAIN && topic_retries(topic->client, rc, deadline_ns)));
-    if (rc == LEAT_OK && record.offset < *offset)
-        *offset = record.offset;
+    if (rc == LEAT_OK && record.offset < found->offset)
+        found->offset = record.offset;
+    if (gap_end == 0 && !has_older && lane.reader->arena)
+        gap_end = reader_start_offset(lane.reader);
+    if (found->gap_end != 0) /* the image stands for what a compaction has trimmed */
+        found->gap_end = gap_end;
     topic_lane_close(&lane);
     return rc == LEAT_EAGAIN ? LEAT_OK : rc;
 }
@@ -55,14 +71,16 @@ static int offset_find(struct leat_topic *topic, uint32_t partition, enum leat_f
                        uint64_t *ret_offset)
 {
     uint32_t log = topic->logs[partition];
-    uint64_t offset = 0, oldest = 0;
-    int rc = offset_search(topic->client, log, from, value, end_position, &offset);
+    struct found found = {0}, oldest = {0};
+    int rc = offset_search(topic->client, log, from, value, end_position, &found);
     if (rc == LEAT_OK && topic->images[partition] != 0)
         rc = offset_search(topic->client, log, LEAT_FROM_START, 0, end_position, &oldest);
-    if (rc == LEAT_OK && oldest > 0 && offset <= oldest)
-        rc = image_search(topic, partition, value, deadline_ns, &offset);
+    if (rc == LEAT_OK && oldest.offset > 0 && found.offset <= oldest.offset)
+        rc = image_search(topic, partition, value, deadline_ns, &found);
+    /* A reader or a consumer that begins at the last trimmed offset is told of the gap. */
     if (rc == LEAT_OK)
-        *ret_offset = offset;
+        *ret_offset =
+            from == LEAT_FROM_TIME && found.gap_end != 0 ? found.gap_end - 1 : found.offset;
     return rc;
 }
 

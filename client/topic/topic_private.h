@@ -23,9 +23,10 @@
 #include "include/client/catalogue.h"
 #include "include/client/topic_names.h"
 
-#define TOPIC_MIB       ((uint64_t)1 << 20)
-#define TOPIC_CHANGE_NS (12000 * CLIENT_MS) /* the node gives up after ten seconds */
-#define TOPIC_STORE_NS  (500 * CLIENT_MS)   /* that opening waits for the object store, in all */
+#define TOPIC_MIB        ((uint64_t)1 << 20)
+#define TOPIC_CHANGE_NS  (12000 * CLIENT_MS) /* the node gives up after ten seconds */
+#define TOPIC_STORE_NS   (500 * CLIENT_MS)   /* that opening waits for the object store, in all */
+#define TOPIC_REFRESH_NS (500 * CLIENT_MS)   /* between a reader's looks for added partitions */
 
 struct leat_topic {
     struct client_child child; /* if a call opened it */
@@ -40,6 +41,7 @@ struct leat_topic {
     uint32_t owner_uid;
     uint32_t oldest_log;   /* of its marker and partitions */
     uint64_t created_ns;   /* of that log */
+    uint64_t opened_ns;    /* by the monotonic clock */
     bool trusts_offsets;   /* client_topic_trust_offsets() */
     uint32_t sticky;       /* the partition for messages without a key */
     uint64_t sticky_bytes; /* that it may still take */
@@ -195,6 +197,9 @@ struct leat_topic_reader {
     struct leat_topic *topic;
     enum leat_ack level;
     const uint64_t *added_offsets; /* where it opens added partitions; NULL: a group does that */
+    bool is_bounded;               /* it does not look for added partitions */
+    uint64_t refresh_ns;           /* when it looks for them next */
+    struct client_task *refresh;   /* of a non-blocking client: it is looking */
     uint64_t follows;              /* leat_ring_log_bit() of the partitions that were ever open */
     uint32_t count;            /* of lanes; below the topic's until the added partitions are open */
     uint32_t turn;             /* the partition that is read */
@@ -218,7 +223,7 @@ extern const uint64_t topic_beginnings[LEAT_TOPIC_PARTITIONS_MAX];
 
 /* A durable reader without open lanes. NULL: no memory. */
 struct leat_topic_reader *topic_reader_new(struct leat_topic *topic);
-/* leat_topic_reader_seek for a caller that has no keys, or tells the lane of them itself. */
+/* leat_topic_reader_seek for a caller that checks the offset, and tells the lane of its keys. */
 int topic_reader_place(struct leat_topic_reader *reader, uint32_t partition, uint64_t offset);
 /* Sleeps until a lane or a log in `also_follows` may have news. */
 void topic_reader_await(struct leat_topic_reader *reader, struct client_pace *pace,

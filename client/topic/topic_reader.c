@@ -19,7 +19,7 @@
 const uint64_t topic_beginnings[LEAT_TOPIC_PARTITIONS_MAX];
 
 static int lane_open(struct leat_topic_reader *reader, uint32_t partition, enum leat_from from,
-                     uint64_t value, uint64_t store_until_ns)
+                     uint64_t value, uint32_t flags, uint64_t store_until_ns)
 {
     struct leat_topic *topic = reader->topic;
     int rc = LEAT_OK;
@@ -29,7 +29,7 @@ static int lane_open(struct leat_topic_reader *reader, uint32_t partition, enum 
     }
     if (rc == LEAT_OK)
         rc = topic_lane_open(&reader->lanes[partition], topic, partition, from, value,
-                             reader->level, store_until_ns);
+                             reader->level | flags, store_until_ns);
     if (rc == LEAT_OK) {
         reader->follows |= leat_ring_log_bit(topic->logs[partition]);
         reader_heed_verdicts(reader->lanes[partition].reader,
@@ -44,8 +44,10 @@ struct leat_topic_reader *topic_reader_new(struct leat_topic *topic)
     if (!reader)
         return NULL;
     reader->topic = topic;
+    topic->client->topic_readers++;
     reader->level = LEAT_ACK_DURABLE;
     reader->count = topic->count;
+    reader->refresh_ns = topic->opened_ns + TOPIC_REFRESH_NS;
     reader->probe_ns = UINT64_MAX;
     reader->patience_ns = READER_PATIENCE_NS;
     return reader;
@@ -64,7 +66,7 @@ int leat_topic_reader_open(struct leat_topic *topic, enum leat_from from, uint64
     reader->added_offsets = topic_beginnings;
     uint64_t store_until_ns = client_now_ns() + TOPIC_STORE_NS;
     for (uint32_t i = 0; i < topic->count; i++) {
-        rc = lane_open(reader, i, from, value, store_until_ns);
+        rc = lane_open(reader, i, from, value, 0, store_until_ns);
         if (rc != LEAT_OK) {
             leat_topic_reader_close(reader);
             return rc;
@@ -97,10 +99,13 @@ int leat_partition_reader_open(struct leat_topic *topic, uint32_t partition, uin
 
 void leat_topic_reader_close(struct leat_topic_reader *reader)
 {
-    for (uint32_t i = 0; reader && i < reader->topic->count; i++)
+    if (!reader)
+        return;
+    client_task_drop(&reader->refresh);
+    reader->topic->client->topic_readers--;
+    for (uint32_t i = 0; i < reader->topic->count; i++)
         topic_lane_close(&reader->lanes[i]);
-    if (reader)
-        free(reader->lost);
+    free(reader->lost);
     free(reader);
 }
 
@@ -111,9 +116,9 @@ struct leat_reader *leat_topic_reader_of(const struct leat_topic_reader *reader,
 
 int topic_reader_place(struct leat_topic_reader *reader, uint32_t partition, uint64_t offset)
 {
-    return partition < reader->topic->count
-               ? lane_open(reader, partition, LEAT_FROM_OFFSET, offset, READER_STORE_NEVER)
-               : LEAT_EINVAL;
+    return partition < reader->topic->count ? lane_open(reader, partition, LEAT_FROM_OFFSET, offset,
+                                                        LEAT_READ_UNCHECKED, READER_STORE_NEVER)
+                                            : LEAT_EINVAL;
 }
 
 /* CR2. After a seek back, the caller has only keys that this lane has given. */
@@ -123,7 +128,7 @@ int leat_topic_reader_seek(struct leat_topic_reader *reader, uint32_t partition,
         return LEAT_EINVAL;
     struct topic_lane *lane = &reader->lanes[partition];
     uint64_t began_ns = lane->reader && offset <= lane->reader->image_offset ? lane->began_ns : 0;
-    int rc = topic_reader_place(reader, partition, offset);
+    int rc = lane_open(reader, partition, LEAT_FROM_OFFSET, offset, 0, READER_STORE_NEVER);
     if (rc != LEAT_OK || offset == 0)
         return rc;
     lane->began_ns = began_ns;
@@ -134,6 +139,25 @@ int leat_topic_reader_seek(struct leat_topic_reader *reader, uint32_t partition,
         lane->reader->last_given.time_ns = UINT64_MAX; /* the offset decides */
     }
     return LEAT_OK;
+}
+
+static int refresh_run(void *topic)
+{
+    int rc = leat_topic_refresh(topic);
+    return rc < 0 ? rc : LEAT_OK;
+}
+
+/* Looks for added partitions if that is due. The next look makes up for one that fails. An event
+ * loop is woken for it by wake.c. True: the topic has partitions without a lane. */
+static bool lanes_refresh(struct leat_topic_reader *reader)
+{
+    struct leat_topic *topic = reader->topic;
+    if (!reader->added_offsets || reader->is_bounded || topic->is_log ||
+        client_now_ns() < reader->refresh_ns || client_is_forked(topic->client))
+        return false;
+    if (reader_run_task(topic->client, &reader->refresh, refresh_run, topic) != LEAT_EPENDING)
+        reader->refresh_ns = client_now_ns() + TOPIC_REFRESH_NS;
+    return reader->count < topic->count;
 }
 
 /* CG3: added partitions are read from their beginning, or from what a consumer has stored. */
@@ -269,11 +293,9 @@ static int lanes_next_blocking(struct leat_topic_reader *reader, struct leat_rec
     }
 }
 
-int leat_topic_reader_next(struct leat_topic_reader *reader, struct leat_record *ret_record,
-                           uint32_t *partition)
+static int lanes_next(struct leat_topic_reader *reader, struct leat_record *ret_record,
+                      uint32_t *partition)
 {
-    uint32_t unused;
-    partition = partition ? partition : &unused;
     *partition = reader->turn;
     if (reader->lost && lost_take(reader, partition))
         return LEAT_EROLLBACK;
@@ -286,6 +308,21 @@ int leat_topic_reader_next(struct leat_topic_reader *reader, struct leat_record 
                  ? lanes_next_blocking(reader, ret_record, partition)
                  : lanes_take_turns(reader, READER_STORE_PATIENT, ret_record, partition);
     return rc == LEAT_EAGAIN ? later : rc;
+}
+
+/* A busy reader reads the clock only between two turns. */
+int leat_topic_reader_next(struct leat_topic_reader *reader, struct leat_record *ret_record,
+                           uint32_t *partition)
+{
+    uint32_t unused;
+    partition = partition ? partition : &unused;
+    bool is_within_turn = reader->turn_given != 0;
+    if (!is_within_turn)
+        (void)lanes_refresh(reader);
+    int rc = lanes_next(reader, ret_record, partition);
+    return rc == LEAT_EAGAIN && is_within_turn && lanes_refresh(reader)
+               ? lanes_next(reader, ret_record, partition)
+               : rc;
 }
 
 static bool all_at_end(const struct leat_topic_reader *reader)

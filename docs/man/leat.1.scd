@@ -187,9 +187,8 @@ Prints the committed records. Without *-n* or *--from* it starts at the oldest r
 
 Before it stops at the end of a log, or starts from there, it asks the leader where that is. So it
 prints every record that was acknowledged before it began. It waits for a local copy that is behind.
-If that stands still for 10 s, *tail* prints what the copy has, and without *-f* exits with 1. If no
-leader answers within a second, as without a majority, and the copy is not known to be behind,
-*tail* prints what the copy has, warns that newer records may be missing, and exits with 0.
+If no leader answers and the copy stands still for 10 s, as without a majority, *tail* prints what the
+copy has, and without *-f* exits with 1.
 
 *-n* _N_, *--last* _N_
 	Prints the last _N_ records, or all if the log holds fewer. *-n +*_N_ starts at record _N_,
@@ -201,8 +200,8 @@ leader answers within a second, as without a majority, and the copy is not known
 
 *--from* *start*|*end*|_OFFSET_|*-*_N_|[*time:*]_WHEN_
 	Where to start. *-*_N_ means *-n* _N_. _WHEN_ selects the first record that is not older. A plain
-	number is an offset, so a Unix time needs *time:*. If the start is beyond the end of the log, a
-	note on stderr says so. *--since* is an alias.
+	number is an offset, so a Unix time needs *time:*. An _OFFSET_ beyond the end of the log or of a partition
+	makes *tail* exit with 1. *--since* is an alias.
 
 *--count* _N_
 	Stops after _N_ records.
@@ -254,7 +253,8 @@ leader answers within a second, as without a majority, and the copy is not known
 If the node stops answering, *tail* waits for 10 s and then exits with 3, naming the first missing
 offset. With *-f* it waits indefinitely. If records are trimmed before *tail* reaches them, or
 printed records are rolled back, it reports that, continues where it can, and exits with 1. An
-_OFFSET_ that was trimmed is reported in the same way, as *LEAT_ETRIMMED*.
+_OFFSET_ that was trimmed is reported in the same way, as *LEAT_ETRIMMED*. So is a time, if a trimmed
+record may be that new.
 
 *tail-position* _LOG_ [*--level* _LEVEL_]
 
@@ -445,7 +445,8 @@ service-operations.md has the procedures.
 	The outcome is *reply*, *rejection*, *too-big*, *direct* (the reply is not logged), *none* (a
 	plain record got no reply), *ignored* (the call was not applied), *pending*, or *gone* (the output
 	is trimmed or lost). It waits up to 2 s for pending replies, and with *-f* for as long as it takes.
-	It exits with 1 if commands are trimmed ahead of it, or if output that it has read becomes void.
+	It exits with 1 if commands are trimmed at *--from* or ahead of it, or if output that it has read
+	becomes void.
 
 	Each command is one line, with at most 200 bytes of it and of its reply, quoted and escaped.
 	*--json* prints offset, time_ns, uid (null if it is not known), session (0 for a plain record),
@@ -706,13 +707,13 @@ resumes the wait.
 	be copied, the command copies the others and fails. _DEST_ records that failure until the log is
 	copied or deleted. A backup holds its logs as they all were at one instant. Commits wait for about a
 	round trip while it fixes that instant, and for *--max-pause* at most (1ms to 2s, by default
-	250ms). A backup continues behind records that were trimmed before they
-	were copied. It changes nothing and fails if the cluster has lost something that _DEST_ holds.
+	250ms). If records were trimmed before they were copied, it continues behind that gap and exits
+	with 5. It changes nothing and fails if the cluster has lost something that _DEST_ holds.
 
 *backup* *--verify* _DEST_ [_SELECTION_]... [*--key-file* _FILE_]
 	Checks every checksum in _DEST_, and that each service's log has a complete snapshot. It lists the
 	backups in _DEST_, and needs no cluster. It exits with 5 if a check fails, if the backup has never
-	finished, or if the last copy of a checked log failed.
+	finished, or if a checked log has a gap or its last copy failed.
 
 *restore* _DEST_ [_SELECTION_]... [*--run* _N_] [*--until* _TIME_] [*--replicas* _N_] [*--arena* _SIZE_] [*--no-retention*|*--apply-retention*] [*--key-file* _FILE_]
 	Verifies the backup and restores it into a running cluster, as the node's user or root. A log
@@ -726,7 +727,8 @@ resumes the wait.
 	*--replicas* overrides the replication factors. The restore is refused if a log's retention would
 	delete restored records at once. *--no-retention* gives the restored logs no retention, and
 	*--apply-retention* lets it delete them. The command restores what it can and exits with 5 if the last copy of a wanted log
-	failed. Appends to a log wait while it is restored. If the command fails, existing logs keep their
+	failed, or if the backup has a gap just before the restored records. Appends to a log wait while it
+	is restored. If the command fails, existing logs keep their
 	settings.
 
 A _SELECTION_ is *--log* _LOG_, *--topic* _TOPIC_, *--service* _NAME_ or *--database* _NAME_, for a database of
@@ -739,10 +741,10 @@ have no access to _FILE_. The key still fits if an editor adds or drops a byte o
 
 With *--json* these commands print _path_, _cluster_, _finished_ns_, _copied_bytes_, _run_, _logs_,
 _skipped_logs_ and _failed_logs_. Each of _logs_ has log, name, first_offset, next_offset,
-copied_records, missed_records (trimmed since the last backup and never copied), backup_ns, deleted and
+copied_records, missed_records (in the gaps that this command reports), backup_ns, deleted and
 settings_kept. The others have log and name, and a skipped log has a reason. *--verify* without a
 selection adds _runs_, each with run, backup_ns and the numbers copied_logs and failed_logs.
-If a failed log makes the command fail, the object also has _error_ and _text_.
+If a failed log or a gap makes the command fail, the object also has _error_ and _text_.
 
 # A STANDBY SITE
 

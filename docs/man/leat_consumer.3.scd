@@ -46,16 +46,20 @@ int leat_consumer_offsets(struct leat_topic *topic, const char *name, uint64_t t
 *leat_topic_reader_open*, *leat_topic_reader_close*, *leat_topic_reader_next* and
 *leat_topic_reader_wait* are the calls of *leat_reader*(3) for all partitions of a topic. The
 partitions take turns, with at most 64 records each. _partition_ receives the partition of the
-record or of the error. The reader also works with *leat_poll_fd*(3).
+record or of the error. It can exceed the number of partitions that the topic had at first, because the
+reader also reads those that are added. The reader works with *leat_poll_fd*(3).
 
 *leat_topic_reader_seek* moves one partition to an offset. *leat_topic_reader_of* returns a
 partition's own reader, for *leat_reader_key*(3) and similar calls. It is valid until the next seek
 or rewind. *leat_topic_offset* returns the offset that _from_ and _value_ mean in a partition.
+For a time that was trimmed it is the last trimmed offset, so a reader that begins there gets
+LEAT_ETRIMMED.
 
 A consumer is a durable topic reader whose offsets the cluster stores under a name. The name is a
 letter, then letters, digits, hyphens or underscores, 27 bytes at most. *leat_consumer_open* returns
 0 if the consumer resumes at its stored offsets. It returns 1 if the consumer is new; it then starts
-at _from_ and _value_. *leat_consumer_reader* returns its reader. *leat_consumer_close* frees both,
+at _from_ and _value_, or at the end of a partition that is shorter, which _explanation_ says.
+*leat_consumer_reader* returns its reader. *leat_consumer_close* frees both,
 and does not commit.
 
 After a forced recovery or a restore, other records may have the offsets that were consumed. Opening

@@ -24,8 +24,8 @@ After each wake-up, drain everything to arm the descriptor again. Call *leat_pol
 0, *leat_reader_next* until it returns LEAT_EAGAIN or LEAT_ENONODE, and *leat_events* until it
 returns 0.
 
-Prefer level-triggered waiting. After the node's crash, the descriptor can stay readable for 10 ms
-before the client notices. With EPOLLET, it gets another edge then only if appends are in flight.
+Waiting may be level-triggered or edge-triggered. With a topic reader, the descriptor becomes
+readable once a second, so that the reader looks for added partitions.
 
 The node wakes the client at once. A node of release 0.5 or older does so only with *worker.idle: block*, and otherwise checks every millisecond.
 

@@ -36,6 +36,16 @@ LEAT_FROM_START, LEAT_FROM_END, LEAT_FROM_OFFSET or LEAT_FROM_TIME. With LEAT_FR
 in nanoseconds since 1970, and the reader starts at the first record with that log time or a later
 one. Seeking is a binary search.
 
+A reader reports a start that would skip records:
+
+- A trimmed offset gives LEAT_ETRIMMED. So does a time, if a trimmed record may be that new.
+- An offset beyond the end, as after a restore, gives LEAT_EROLLBACK once the leader has confirmed that
+  end. The reader goes on at offset 0, because it is not known which records are left. A program that
+  validates its offset itself adds LEAT_READ_UNCHECKED of leat/owner.h to _level_. Its reader waits for
+  that offset.
+
+A reader waits out a restart of its node and a move of the log, also if it is opened meanwhile.
+
 *leat_reader_next* returns the next record. *leat_reader_wait* blocks until there is one.
 *leat_reader_offset* returns the offset of the next record. Call *leat_reader_close* before
 *leat_detach*. To resume later, store a bookmark (*leat_bookmark*(3)) instead of that offset.
@@ -44,7 +54,8 @@ one. Seeking is a binary search.
 on this node then see it.
 
 *leat_tail* returns the end of the log, confirmed by the leader and a majority. The result covers
-every append that was acknowledged before the call. It waits for up to 5 s.
+every append that was acknowledged before the call. It waits for up to 5 s. The client's open
+readers do not give LEAT_EAGAIN before they have reached a durable result.
 
 *leat_tail_start* starts the same query without waiting. A client has one query for each log, and a
 new one replaces it. *leat_tail_poll* returns 1 with the answer, 0 while there is none, or the
@@ -54,11 +65,12 @@ readable, if that function was called before. *leat_tail_cancel* ends a query wi
 # ERRORS
 
 LEAT_EAGAIN
-	From *leat_reader_next*: the reader is at the end. From *leat_reader_open* and *leat_tail*: the
-	node is unavailable or slow. Call *leat_poll* and try again.
+	From *leat_reader_next*: the reader is at the end. From *leat_tail*, and from *leat_reader_open* at
+	LEAT_FROM_END after 5 s: the node is unavailable or slow. Call *leat_poll* and try again.
 
 LEAT_ENONODE
-	There are more records, but the node is unavailable. A later call continues when it is back.
+	There may be more records, but the node is unavailable, or no leader confirms the reader's offset.
+	A later call continues.
 
 LEAT_EREMOVED
 	The node has left the cluster, and gets no more records. Continue at another node.
@@ -69,7 +81,7 @@ LEAT_EVERIFYING
 
 LEAT_ETRIMMED, LEAT_EROLLBACK
 	The next records were trimmed, or records were lost that were read at the replicated level or
-	before the reader's bookmark. This is reported once. *leat_reader_offset* says where the reader
+	before the reader's bookmark or offset. This is reported once. *leat_reader_offset* says where the reader
 	continues.
 
 LEAT_ECORRUPT, LEAT_EIO

@@ -68,8 +68,8 @@ settings, and with a name of up to 249 bytes. *leat_topic_describe* and *leat_to
 settings, and *leat_topic_alter* changes the retention, the lag and the time of tombstones.
 
 *leat_topic_grow* raises the number of partitions, and returns when all take appends. An open topic
-keeps its number until *leat_topic_refresh* returns 1. Its readers and consumers then read the added
-partitions from their beginning. A group refreshes its topic by itself. A compacted topic that has grown
+keeps its number until *leat_topic_refresh* returns 1. Its readers, consumers and groups make that call
+by themselves, and read the added partitions from their beginning. A compacted topic that has grown
 keeps its tombstones for good, because a key's older record can lie in another partition.
 
 *leat_topic_compact* compacts one partition, as *leat-keeper*(8) does. It returns 1, or 0 if there

@@ -167,10 +167,10 @@ renewal that takes longer goes on, and a later call sees its result.
 :  never
 :  never waits
 |  leat_reader_open, leat_topic_reader_open
-:  2 s for each request; 5 s at the end of a log that is being copied
+:  2 s for each request; 5 s at the end, for the node or for its copy
 :  LEAT_EAGAIN; LEAT_EBLOCKS for the end
 |  leat_reader_next, leat_topic_reader_next
-:  2 s for a segment or a repair
+:  2 s for a segment, a repair, the check of an offset, or added partitions
 :  LEAT_EPENDING
 |  leat_group_next
 :  the same, and 1 s for a renewal

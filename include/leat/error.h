@@ -22,7 +22,7 @@ extern "C" {
     X(LEAT_ESESSION, -7, "replicated appends of this session were lost: a majority lost memory")   \
     X(LEAT_ENOSESSION, -8, "session unknown: it expired or was never opened")                      \
     X(LEAT_ESESSIONS, -9, "the log's session table is full")                                       \
-    X(LEAT_EROLLBACK, -10, "records read at the replicated level were rolled back")                \
+    X(LEAT_EROLLBACK, -10, "records were rolled back, or the log ends before the offset")          \
     X(LEAT_ETRIMMED, -11, "the position was trimmed")                                              \
     X(LEAT_ELEVEL, -12, "the log refuses appends at the replicated level")                         \
     X(LEAT_ECLOSED, -13, "the connection to the node is closed")                                   \

@@ -199,7 +199,7 @@ LEAT_API int leat_append(struct leat_client *client, uint32_t log, const void *d
  * after it woke call leat_poll until it returns 0, leat_reader_next until LEAT_EAGAIN or
  * LEAT_ENONODE, leat_events until it returns 0, whichever are used; it may wake for nothing. The
  * node makes it readable at once. One of release 0.5 whose workers poll checks every millisecond.
- * Watch it level-triggered: it can stay readable for 10 ms after a crash. Errors: ESYSTEM. */
+ * It may be watched level-triggered or edge-triggered. Errors: ESYSTEM. */
 LEAT_API int leat_poll_fd(struct leat_client *client);
 
 /* ---- conditions ----
@@ -312,9 +312,9 @@ struct leat_record {
 };
 
 /* Follows a log at `level`, in order. Only Kafka's transactions leave gaps (leat/owner.h). Errors:
- * EAGAIN (the node is away, or too slow to answer: poll and try again), EINVAL, ENOLOG, EACCESS,
- * ENOMEM, EFORK, ECORRUPT, EIO, and what ended the client. While this node is still copying the
- * log, LEAT_FROM_END waits up to 5 s for the copy and then returns EAGAIN. */
+ * EINVAL, ENOLOG, EACCESS, ENOMEM, EFORK, ECORRUPT, EIO, and what ended the client. While the node
+ * is away it succeeds, and leat_reader_next waits for the node. Only LEAT_FROM_END cannot: it waits
+ * up to 5 s for the node, or for its copy of the log, and then returns EAGAIN. */
 LEAT_API int leat_reader_open(struct leat_client *client, uint32_t log, enum leat_from from,
                               uint64_t value, enum leat_ack level, struct leat_reader **ret_reader);
 /* Frees the reader, and the record that it gave last. To be called before leat_detach of its
@@ -322,14 +322,14 @@ LEAT_API int leat_reader_open(struct leat_client *client, uint32_t log, enum lea
 LEAT_API void leat_reader_close(struct leat_reader *reader);
 
 /* The next record. Errors: EAGAIN (at the tail: nothing new, and never anything else), ENONODE
- * (there is more, but the node is away, starts again, or does not answer: a later call goes on when
- * it does), ETRIMMED (what comes next was trimmed; the reader moves to the oldest held), EROLLBACK
- * (records read at the replicated level were rolled back; the reader moves to where it can go on;
- * see leat_reader_offset), ENOLOG (the log was deleted; what was not read ten seconds after that
- * may be gone), ECLOSED, ECORRUPT, EIO. Behind what lies in memory it asks the node for each
- * segment, which may fetch or verify it: that is waited for, two seconds at most, then EVERIFYING
- * (there is more; call again). So is the repair of damage that is met there, then ECORRUPT or EIO;
- * a later call goes on when it is repaired. */
+ * (there may be more, but the node or a leader does not answer: a later call goes on), ETRIMMED
+ * (what comes next, or may be as new as its time, was trimmed; it moves to the oldest held),
+ * EROLLBACK (what it read at the replicated level was rolled back, or the log ends before the
+ * offset it was opened at; it goes on at leat_reader_offset), ENOLOG (the log was deleted; what was
+ * not read ten seconds after that may be gone), ECLOSED, ECORRUPT, EIO. It waits up to two seconds
+ * for the leader to confirm its offset, and for the node to fetch or verify a segment, then
+ * EVERIFYING (there is more; call again). So it does for the repair of damage, then ECORRUPT or
+ * EIO; a later call goes on when it is repaired. */
 LEAT_API int leat_reader_next(struct leat_reader *reader, struct leat_record *ret_record);
 
 /* leat_reader_next, waiting up to timeout_ns at the tail; then LEAT_EDEADLINE, or LEAT_EVERIFYING

@@ -40,6 +40,8 @@ LEAT_API int leat_batch_commit_owned(struct leat_client *client, uint64_t epoch,
 /* Added to the `level` of leat_reader_open: the reader gives those too, and waits for no verdict.
  */
 #define LEAT_READ_UNCOMMITTED 1024u
+/* Likewise, for a program that validates its offset itself: one beyond the end is waited for. */
+#define LEAT_READ_UNCHECKED 2048u
 
 enum leat_stamp_flag {
     LEAT_STAMP_FIRST = 1, /* begins a producer's batch; has all fields but `decision` */

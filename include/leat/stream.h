@@ -165,8 +165,8 @@ LEAT_API int leat_topic_grow(const char *socket, const char *name, uint32_t part
 
 /* Asks the node whether the topic has grown, which takes a system call. Returns 1 if the open topic
  * has more partitions from now on, and 0 if not. It gets them once all of them have a leader. Its
- * readers and consumers then read the added ones from their beginning. Errors: ENOLOG (the topic
- * was deleted), and those of leat_logs. */
+ * readers, consumers and groups make this call by themselves. Errors: ENOLOG (the topic was
+ * deleted), and those of leat_logs. */
 LEAT_API int leat_topic_refresh(struct leat_topic *topic);
 
 /* ---- compaction ----

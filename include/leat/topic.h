@@ -152,14 +152,14 @@ LEAT_API uint32_t leat_topic_route(struct leat_topic *topic, const struct leat_m
 
 /* ---- reading a topic ---- */
 
-/* The offset that `from` and `value` mean in a partition. LEAT_FROM_END is as leat_tail at the
- * durable level. Errors: EDEADLINE, EINVAL, and those of a reader. */
+/* The offset that `from` and `value` mean in a partition. The end is a durable leat_tail's, and a
+ * trimmed time gives the last trimmed offset. Errors: EDEADLINE, EINVAL, and those of a reader. */
 LEAT_API int leat_topic_offset(struct leat_topic *topic, uint32_t partition, enum leat_from from,
                                uint64_t value, uint64_t timeout_ns, uint64_t *ret_offset);
 
 struct leat_topic_reader;
 
-/* leat_reader_open for every partition. */
+/* leat_reader_open for every partition. Those that are added later are read from their start. */
 LEAT_API int leat_topic_reader_open(struct leat_topic *topic, enum leat_from from, uint64_t value,
                                     enum leat_ack level, struct leat_topic_reader **ret_reader);
 LEAT_API void leat_topic_reader_close(struct leat_topic_reader *reader); /* NULL is fine */

@@ -196,7 +196,8 @@ static void boot_publish(struct node_log *log, const struct leat_recovered *reco
     if (recovered->kind == LEAT_RECOVERED_DISK)
         header->horizon.value = recovered->horizon_pos;
     /* The disk has this log. A restore may have undone its deletion; else it is deleted again. */
-    __atomic_fetch_and(&header->flags, ~(uint32_t)LEAT_ARENA_DELETED, __ATOMIC_RELEASE);
+    __atomic_fetch_and(&header->flags, ~(uint32_t)(LEAT_ARENA_DELETED | LEAT_ARENA_REPLACED),
+                       __ATOMIC_RELEASE);
     log->told_commit_r = header->commit_r.value;
     header->published_end.value = recovered->chain.position;
     header->commit_d.value = log->applied.position;

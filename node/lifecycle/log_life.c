@@ -135,8 +135,12 @@ int life_delete(struct node_worker *worker, struct node_command *command)
         (command->kind == NODE_COMMAND_MIRROR_DELETE && !life_may_drop(worker, log, command)))
         return LEAT_EAGAIN;
     clients_drop_log(&worker->clients, log);
+    /* A client of an earlier incarnation may still map an unused copy. It must ask for a new one.
+     */
+    uint32_t lives_on = command->kind == NODE_COMMAND_MIRROR_DELETE ? LEAT_ARENA_REPLACED : 0;
     if (!command->converts)
-        __atomic_fetch_or(&log->arena.header->flags, LEAT_ARENA_DELETED, __ATOMIC_RELEASE);
+        __atomic_fetch_or(&log->arena.header->flags, LEAT_ARENA_DELETED | lives_on,
+                          __ATOMIC_RELEASE);
     /* whoever watches is woken: nobody leads it */
     node_arena_leadership(&log->arena, log->core.term, 0, LEAT_ARENA_FOLLOWER);
     log_wake_readers(log);

@@ -8,6 +8,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "leat/owner.h"
 #include "server/report.h"
 #include "server/server_private.h"
 
@@ -135,10 +136,12 @@ static int replay_begin(struct replay *replay, struct leat_input *input)
         rc = choose_base(replay, &base);
     if (rc == LEAT_OK)
         rc = leat_reader_open(store->client, store->logs[STORE_IN], LEAT_FROM_OFFSET,
-                              base.progress.offset, LEAT_ACK_DURABLE, &replay->commands);
+                              base.progress.offset, LEAT_ACK_DURABLE | LEAT_READ_UNCHECKED,
+                              &replay->commands);
     if (rc == LEAT_OK)
         rc = leat_reader_open(store->client, store->logs[STORE_OUT], LEAT_FROM_OFFSET,
-                              base.progress.output_offset, LEAT_ACK_DURABLE, &replay->outputs);
+                              base.progress.output_offset, LEAT_ACK_DURABLE | LEAT_READ_UNCHECKED,
+                              &replay->outputs);
     if (rc == LEAT_OK && base.id != 0)
         rc = file = snapshot_fetch(store, &base, (struct store_pulse){0}, (struct store_pulse){0});
     if (rc < 0)

@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "leat/owner.h"
 #include "service_private.h"
 
 #define STEP_BYTES      (4u << 20) /* read in one step */
@@ -267,8 +268,8 @@ static int reader_open(struct leat_service *service)
         service->phase == REPLAY_LOAD ? service->found.state.offset : service->state.offset;
     return leat_reader_open(service->host->client, service->options.log,
                             service->phase == REPLAY_SEEK ? LEAT_FROM_START : LEAT_FROM_OFFSET,
-                            offset - (service->phase == REPLAY_VERIFY), LEAT_ACK_DURABLE,
-                            &service->reader);
+                            offset - (service->phase == REPLAY_VERIFY),
+                            LEAT_ACK_DURABLE | LEAT_READ_UNCHECKED, &service->reader);
 }
 
 static int replay_record(struct leat_service *service, const struct leat_record *record)

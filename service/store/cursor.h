@@ -19,7 +19,8 @@ struct cursor {
 static inline int cursor_open(struct cursor *cursor, struct leat_client *client, uint32_t log,
                               uint64_t offset, enum leat_ack level)
 {
-    int rc = leat_reader_open(client, log, LEAT_FROM_OFFSET, offset, level, &cursor->reader);
+    int rc = leat_reader_open(client, log, LEAT_FROM_OFFSET, offset, level | LEAT_READ_UNCHECKED,
+                              &cursor->reader);
     if (rc == LEAT_OK)
         leat_reader_keep_compressed(cursor->reader, LEAT_KEEP_RUNS);
     return rc;

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "leat/admin.h"
+#include "leat/owner.h"
 #include "store/system.h"
 
 #define RETRY_NS (10 * MILLISECOND)
@@ -180,8 +181,8 @@ int store_seek(struct store *store, enum store_log log, enum leat_from from, uin
     int rc;
     *reader = NULL;
     do
-        rc = leat_reader_open(store->client, store->logs[log], from, value, LEAT_ACK_DURABLE,
-                              reader);
+        rc = leat_reader_open(store->client, store->logs[log], from, value,
+                              LEAT_ACK_DURABLE | LEAT_READ_UNCHECKED, reader);
     while (rc != LEAT_OK && may_retry(store, rc, deadline_ns));
     return rc == LEAT_OK ? leat_reader_wait(*reader, store->timeout_ns, ret_record) : rc;
 }

@@ -51,9 +51,11 @@ static int trim_commands(struct store *store, struct progress floor)
     int rc = position_of(store, STORE_IN, LEAT_FROM_OFFSET, floor.offset - 1, &allowed);
     if (rc == LEAT_OK)
         rc = leat_log_info(store->client, store->logs[STORE_IN], &info);
-    if (rc == LEAT_OK && control->retention_ns != 0 && control->retention_ns < now_ns)
+    if (rc == LEAT_OK && control->retention_ns != 0 && control->retention_ns < now_ns) {
         rc = position_of(store, STORE_IN, LEAT_FROM_TIME,
                          lesser(now_ns - control->retention_ns, floor.time_ns), &wanted);
+        rc = rc == LEAT_ETRIMMED ? LEAT_OK : rc; /* no command is that old */
+    }
     if (rc != LEAT_OK)
         return rc;
     if (control->retention_bytes != 0 && control->retention_bytes < info.commit_durable)

@@ -15,6 +15,7 @@ import binding
 from binding import CALM, ROOT, cached, lack, run, running_cluster, tap
 
 RELEASE = "2d2b54e3"
+CORRECTED = 's/"read", 99)/"read", 10)/'  # an offset beyond the end is an error
 PROGRAMS = {"go": ["examples", "internal/driver"], "java": ["examples", "src/test/java/leat/driver"],
             "python": ["examples", "tests/driver.py"], "rust": ["examples", "tests/driver"]}
 
@@ -42,7 +43,9 @@ def source_of(release, language, programs, is_upgraded):
             # This line copies Rust's own tests, which are not run here, from a folder that Cargo no longer has.
             run("sed", "-i", r"\|debug/deps|d", folder / "bindings" / language / "dev.sh")
         unpack(release, folder, "tests/bindings")
-    return cached(f"programs-{release}", [language, *programs, *(ROOT / path for path in library if is_upgraded)], make)
+        run("sed", "-i", CORRECTED, folder / "tests/bindings/scenarios.py")
+    inputs = [language, CORRECTED, *programs, *(ROOT / path for path in library if is_upgraded)]
+    return cached(f"programs-{release}", inputs, make)
 
 
 def lack_of(release):

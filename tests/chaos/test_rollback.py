@@ -13,7 +13,7 @@ from faultcalls import FaultCalls  # noqa: E402
 from test_append import SEQUENCER  # noqa: E402
 
 EVENT_ROLLBACK = 4  # leat.h
-TOLD = "leat: records read at the replicated level were rolled back; going on at offset 1"
+TOLD = "leat: records were rolled back, or the log ends before the offset; going on at offset 1"
 
 
 def append(node, text, ack):

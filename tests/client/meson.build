@@ -8,14 +8,14 @@ client_fake_lib = static_library('leat_client_fake', 'fake_log.c', 'fake_node.c'
 client_fake_dep = declare_dependency(link_with: client_fake_lib, include_directories: node_private,
   dependencies: [node_front_dep, client_dep])
 
-foreach name : ['config', 'control', 'append', 'delivery', 'identity', 'sequencer', 'reader', 'rollback', 'seek', 'wake']
+foreach name : ['config', 'control', 'append', 'delivery', 'identity', 'sequencer', 'reader', 'rollback', 'seek']
   test('client ' + name,
     executable('test_' + name, 'test_' + name + '.c',
       dependencies: [client_fake_dep, cmocka_dep]),
     env: client_test_env, protocol: 'tap', timeout: 60, priority: name == 'reader' ? 4 : 0)
 endforeach
 
-foreach name : ['verdicts', 'reopen', 'linger']
+foreach name : ['verdicts', 'reopen', 'linger', 'wake']
   test('client ' + name,
     executable('test_' + name, 'test_' + name + '.c', include_directories: inc_client_private,
       dependencies: [client_fake_dep, cmocka_dep]),

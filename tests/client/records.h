@@ -7,6 +7,7 @@
 #define LEAT_TESTS_RECORDS_H
 
 #include "attached.h"
+#include "leat/owner.h"
 
 #define WITH_NODE(name) cmocka_unit_test_setup_teardown(name, start, stop)
 /* The same where records that are written together share frames. */

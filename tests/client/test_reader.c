@@ -160,7 +160,8 @@ static void test_seek_by_offset(void **state)
         expect(reader, offsets[i], offsets[i] + 1);
         leat_reader_close(reader);
     }
-    struct leat_reader *ahead = open_reader(LEAT_FROM_OFFSET, written + 3, LEAT_ACK_DURABLE);
+    struct leat_reader *ahead =
+        open_reader(LEAT_FROM_OFFSET, written + 3, LEAT_ACK_DURABLE | LEAT_READ_UNCHECKED);
     struct leat_reader *end = open_reader(LEAT_FROM_END, 0, LEAT_ACK_DURABLE);
     expect_error(ahead, LEAT_EAGAIN);
     write_committed(5);
@@ -168,6 +169,56 @@ static void test_seek_by_offset(void **state)
     expect(ahead, written - 2, written);
     leat_reader_close(ahead);
     leat_reader_close(end);
+}
+
+/* HI9 */
+static void test_offset_beyond_the_end(void **state)
+{
+    (void)state;
+    write_committed(3);
+    write_records(2); /* which the leader confirms, and this copy lacks */
+    struct leat_reader *lagging = open_reader(LEAT_FROM_OFFSET, 5, LEAT_ACK_REPLICATED);
+    struct leat_reader *beyond = open_reader(LEAT_FROM_OFFSET, 6, LEAT_ACK_DURABLE);
+    expect_error(lagging, LEAT_EAGAIN);
+    fake_node_go_down(node);
+    expect_error(beyond, LEAT_ENONODE);
+    fake_node_come_up(node);
+    commit_all();
+    struct leat_record record;
+    assert_int_equal(leat_reader_wait(beyond, 10 * SECOND, &record), LEAT_EROLLBACK);
+    write_committed(2);
+    expect(beyond, 0, 7);
+    expect(lagging, 5, 7);
+    leat_reader_close(beyond);
+    leat_reader_close(lagging);
+}
+
+static void test_opened_while_the_node_is_away(void **state)
+{
+    (void)state;
+    write_committed(3);
+    fake_node_go_down(node);
+    struct leat_reader *reader = open_reader(LEAT_FROM_START, 0, LEAT_ACK_DURABLE);
+    expect_error(reader, LEAT_ENONODE);
+    fake_node_come_up(node);
+    struct leat_reader *end = open_reader(LEAT_FROM_END, 0, LEAT_ACK_DURABLE);
+    write_committed(1);
+    expect(reader, 0, 4);
+    expect(end, 3, 4);
+    leat_reader_close(reader);
+    leat_reader_close(end);
+}
+
+static void test_a_confirmed_end_is_reached(void **state)
+{
+    (void)state;
+    write_committed(3);
+    struct leat_reader *reader = open_reader(LEAT_FROM_START, 0, LEAT_ACK_DURABLE);
+    write_records(1);
+    assert_int_equal(leat_tail(client, 1, LEAT_ACK_DURABLE, NULL, NULL), LEAT_OK);
+    expect(reader, 0, 3);
+    expect_error(reader, LEAT_ENONODE);
+    leat_reader_close(reader);
 }
 
 static void test_trimmed(void **state)
@@ -200,7 +251,8 @@ static void test_trimmed_before_what_is_wanted(void **state)
 {
     (void)state;
     write_committed(10);
-    struct leat_reader *reader = open_reader(LEAT_FROM_OFFSET, 1u << 20, LEAT_ACK_DURABLE);
+    struct leat_reader *reader =
+        open_reader(LEAT_FROM_OFFSET, 1u << 20, LEAT_ACK_DURABLE | LEAT_READ_UNCHECKED);
     expect_error(reader, LEAT_EAGAIN);
     while (node->log.chain.position < 6 * FAKE_SEGMENT_BYTES + 4096) {
         write_committed(1);
@@ -446,6 +498,9 @@ int main(void)
         WITH_NODE(test_a_node_that_knows_less_is_no_end),
         WITH_NODE(test_a_copy_below_the_expected_end_is_no_end),
         WITH_NODE(test_seek_by_offset),
+        WITH_NODE(test_offset_beyond_the_end),
+        WITH_NODE(test_opened_while_the_node_is_away),
+        WITH_NODE(test_a_confirmed_end_is_reached),
         WITH_NODE(test_trimmed),
         WITH_NODE(test_trimmed_before_what_is_wanted),
         WITH_NODE(test_damage_is_told),

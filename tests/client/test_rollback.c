@@ -154,7 +154,8 @@ static void test_replaced_and_trimmed_past(void **state)
     (void)state;
     struct leat_chain kept;
     struct leat_reader *reader = read_six(&kept);
-    struct leat_reader *waits = open_reader(LEAT_FROM_OFFSET, 5000, LEAT_ACK_REPLICATED);
+    struct leat_reader *waits =
+        open_reader(LEAT_FROM_OFFSET, 5000, LEAT_ACK_REPLICATED | LEAT_READ_UNCHECKED);
     read_more(reader, kept.position, 4);
     expect_error(waits, LEAT_EAGAIN);
     cut_to(&kept, 6);

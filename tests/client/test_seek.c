@@ -53,7 +53,7 @@ static int first_record(enum leat_from from, uint64_t value, struct leat_record 
 
 static void expect_first(enum leat_from from, uint64_t value, unsigned number)
 {
-    struct leat_record record;
+    struct leat_record record = {0};
     int rc = first_record(from, value, &record);
     if (rc != LEAT_OK || record.offset != number)
         fail_msg("from %d %" PRIu64 ": %s, offset %" PRIu64 ", expected %u", (int)from, value,
@@ -148,8 +148,16 @@ static void test_trimmed(void **state)
     write_sized(5000, 900);
     fake_log_trim(&node->log, 2 * FAKE_SEGMENT_BYTES);
     assert_int_equal(first_record(LEAT_FROM_OFFSET, 3, &record), LEAT_ETRIMMED);
-    assert_int_equal(first_record(LEAT_FROM_TIME, times[3], &record), LEAT_OK);
+    struct leat_reader *reader = open_reader(LEAT_FROM_TIME, times[3], LEAT_ACK_DURABLE);
+    expect_error(reader, LEAT_ETRIMMED);
+    assert_int_equal(leat_reader_next(reader, &record), LEAT_OK);
     assert_in_range(record.position, 2 * FAKE_SEGMENT_BYTES, 2 * FAKE_SEGMENT_BYTES + 2000);
+    leat_reader_close(reader);
+    unsigned next = (unsigned)record.offset + joined;
+    expect_first(LEAT_FROM_TIME, times[next], next);
+    node->log.header->start_offset.value = next + 2 * joined; /* TR1 */
+    assert_int_equal(first_record(LEAT_FROM_TIME, times[next + joined], &record), LEAT_ETRIMMED);
+    expect_first(LEAT_FROM_TIME, times[next + 2 * joined], next + 2 * joined);
 }
 
 static unsigned record_at(uint64_t position)

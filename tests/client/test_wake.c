@@ -4,7 +4,10 @@
  * node's end and return, and not for nothing. A client after fork. Several clients of a process.
  */
 #include <poll.h>
+#include <sys/epoll.h>
 #include <sys/wait.h>
+
+#include "client_private.h"
 
 #include "attached.h"
 
@@ -186,6 +189,39 @@ static void test_a_poll_without_a_check_is_followed_by_one(void **state)
     settle();
     atomic_store(&node->hold, false);
     assert_int_equal(sleep_and_take(&result), 1);
+}
+
+static void drain(struct leat_reader *reader)
+{
+    struct leat_record record;
+    assert_int_equal(leat_poll(client, NULL, 0), 0);
+    while (leat_reader_next(reader, &record) == LEAT_OK)
+        continue;
+}
+
+/* The node goes just after a look, so the loop's turn for that edge does not look again. */
+static void test_an_edge_triggered_reader_attaches_again(void **state)
+{
+    struct leat_reader *reader;
+    struct epoll_event event = {.events = EPOLLIN | EPOLLET};
+    (void)state;
+    int loop = epoll_create1(EPOLL_CLOEXEC);
+    assert_int_equal(epoll_ctl(loop, EPOLL_CTL_ADD, descriptor, &event), 0);
+    assert_int_equal(leat_reader_open(client, 1, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader),
+                     LEAT_OK);
+    for (unsigned turns = 0; turns == 0 || epoll_wait(loop, &event, 1, 30) == 1; turns++) {
+        assert_in_range(turns, 0, 20); /* an idle loop rests */
+        drain(reader);
+    }
+    fake_node_go_down(node);
+    fake_node_come_up(node);
+    assert_int_equal(epoll_wait(loop, &event, 1, 10000), 1);
+    uint64_t attach_count = client->attach_count;
+    client->looked_ns = fake_now_ns();
+    for (drain(reader); client->attach_count == attach_count; drain(reader))
+        assert_int_equal(epoll_wait(loop, &event, 1, 10000), 1);
+    leat_reader_close(reader);
+    close(loop);
 }
 
 /* ---- fork ---- */
@@ -375,6 +411,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_node_goes_and_returns, start, stop),
         cmocka_unit_test_setup_teardown(test_a_poll_without_a_check_is_followed_by_one, start,
                                         stop),
+        cmocka_unit_test_setup_teardown(test_an_edge_triggered_reader_attaches_again, start, stop),
         cmocka_unit_test_setup_teardown(test_fork, start, stop),
         cmocka_unit_test_setup_teardown(test_fork_twice, start, stop),
         cmocka_unit_test_setup_teardown(test_results_that_were_left, start, stop),

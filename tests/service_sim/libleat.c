@@ -299,7 +299,7 @@ int leat_reader_open(struct leat_client *client, uint32_t id, enum leat_from fro
         offset++;
     *ret_reader = history_open(id - 1, offset);
     (*ret_reader)->client = client;
-    (*ret_reader)->level = level;
+    (*ret_reader)->level = level & ~LEAT_READ_UNCHECKED;
     return LEAT_OK;
 }
 

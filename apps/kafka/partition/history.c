@@ -146,8 +146,10 @@ static bool kept_find(const struct owner *owner, int64_t former, const struct co
     if (fork.previous_history == 0 && commits->highest > 0) {
         /* No group has read a record that is later than the last commit. */
         if (!offset_seek(owner, LEAT_FROM_TIME, (uint64_t)(commits->newest_ms + 1) * NS_PER_MS,
-                         &later))
+                         &later) ||
+            !offset_seek(owner, LEAT_FROM_START, 0, &start))
             return false;
+        later = MAX(later, start); /* a trimmed time gives a trimmed offset */
         *kept = later < commits->highest ? MIN(*kept, later) : *kept;
     }
     if (commits->highest <= *kept)

@@ -13,7 +13,8 @@
  * that the segments hold: also provisional ones, and those below the start offset (TR1). */
 #define CLIENT_READ_DELETED (1u << 30)
 #define CLIENT_READ_RAW                                                                            \
-    ((enum leat_ack)(LEAT_ACK_DURABLE | LEAT_READ_UNCOMMITTED | CLIENT_READ_DELETED))
+    ((enum leat_ack)(LEAT_ACK_DURABLE | LEAT_READ_UNCOMMITTED | LEAT_READ_UNCHECKED |              \
+                     CLIENT_READ_DELETED))
 
 struct leat_reader;
 

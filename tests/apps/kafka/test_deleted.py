@@ -17,14 +17,19 @@ def offsets(node: Node, *source: object) -> list[int]:
     return [row["offset"] for row in records(node, *source)]
 
 
+def is_told(node: Node, source: tuple[object, ...], count: int) -> None:
+    done = run(node, "tail", *source, code=1)
+    check(b"trimmed" in done.stderr and b"old" not in done.stdout and done.stdout.count(b"new\n") == count,
+          f"a reader below the start, {source}: {done.stderr}")
+
+
 def every_reader_gets(node: Node, topic: str, expected: range, name: str) -> None:
     """`name` is that of a new consumer and group."""
-    for source in ((f"{topic}.0",), (f"{topic}.0", "-n", 100), (f"{topic}.0", "--from", "-1h"), ("--topic", topic),
-                   ("--topic", topic, "--from", "-1h"), ("--topic", topic, "--consumer", name),
-                   ("--topic", topic, "--group", name)):
+    for source in ((f"{topic}.0",), (f"{topic}.0", "-n", 100), ("--topic", topic),
+                   ("--topic", topic, "--consumer", name), ("--topic", topic, "--group", name)):
         equal((source, offsets(node, *source)), (source, list(expected)))
-    done = run(node, "tail", "--topic", topic, "--from", 1, code=1)
-    check(b"trimmed" in done.stderr and b"old" not in done.stdout, f"a reader below the start: {done}")
+    for source in (f"{topic}.0", "--from", "-1h"), ("--topic", topic, "--from", "-1h"), ("--topic", topic, "--from", 1):
+        is_told(node, source, len(expected))
 
 
 def lines(old: int, new: int) -> list[bytes]:
@@ -71,10 +76,10 @@ def tr1_holds_for_a_compacted_topic(cluster: Cluster) -> None:
     brokers = leat(cluster)
     equal(brokers.leader("t").delete_before(10).start, 10)
     brokers.gateways[0].stop()
-    for source in (), ("--from", "-1h"), ("--consumer", "c"), ("--group", "g"):
+    for source in (), ("--consumer", "c"), ("--group", "g"):
         equal((source, offsets(node, "--topic", "t", *source)), (source, list(range(10, 80))))
-    done = run(node, "tail", "--topic", "t", "--from", 1, code=1)
-    check(b"trimmed" in done.stderr and b"old" not in done.stdout, f"a reader below the start: {done.stderr}")
+    for start in 1, "-1h":
+        is_told(node, ("--topic", "t", "--from", start), 70)
     run(node, "backup", backup)
     run(node, "topic", "rm", "t", "--yes")
     run(node, "restore", backup, "--topic", "t")

@@ -223,8 +223,8 @@ static void follow(struct follower *self)
     if (bookmark)
         self->expected = self->least = bookmark->offset;
     if ((bookmark ? leat_reader_open_at(self->client, self->log, &self->resumed, &reader)
-                  : leat_reader_open(self->client, self->log, from, self->least, self->level,
-                                     &reader)) != LEAT_OK)
+                  : leat_reader_open(self->client, self->log, from, self->least,
+                                     self->level | LEAT_READ_UNCHECKED, &reader)) != LEAT_OK)
         return;
     while (!all.stop && world.now_ns < self->until_ns && follow_once(self, reader))
         leat_poll(self->client, NULL, 0); /* attaches again when the node is back */
@@ -321,17 +321,14 @@ static int read_on(struct leat_client *client, unsigned node, uint32_t log, enum
 {
     struct leat_reader *reader;
     struct leat_record record;
-    int rc;
-    while ((rc = leat_reader_open(client, log, from, *expected, LEAT_ACK_DURABLE, &reader)) ==
-           LEAT_EAGAIN) {
-        thread_sleep(AWAY_NS);      /* READ_NS of run.c bounds it */
-        leat_poll(client, NULL, 0); /* the node may have started again */
-    }
+    int rc = leat_reader_open(client, log, from, *expected, LEAT_ACK_DURABLE | LEAT_READ_UNCHECKED,
+                              &reader);
     if (rc != LEAT_OK)
         return rc;
-    while ((rc = leat_reader_next(reader, &record)) == LEAT_OK || rc == LEAT_EVERIFYING) {
-        if (rc != LEAT_OK) {
-            thread_sleep(SIM_MS);
+    while ((rc = leat_reader_next(reader, &record)) == LEAT_OK || rc == LEAT_EVERIFYING ||
+           (rc == LEAT_ENONODE && !reader->arena)) {
+        if (rc != LEAT_OK) { /* READ_NS of run.c bounds it */
+            thread_sleep(rc == LEAT_ENONODE ? AWAY_NS : SIM_MS);
             continue;
         }
         if (record.offset != *expected)

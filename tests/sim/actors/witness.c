@@ -86,7 +86,7 @@ static void *actor_main(void *context)
     all.read_offset = ledger.logs[WITNESS_LOG].record_count;
     if (leat_attach(&options, &self->client) != LEAT_OK ||
         leat_reader_open(self->client, WITNESS_LOG, LEAT_FROM_OFFSET, all.read_offset,
-                         LEAT_ACK_DURABLE, &reader) != LEAT_OK) {
+                         LEAT_ACK_DURABLE | LEAT_READ_UNCHECKED, &reader) != LEAT_OK) {
         world_fail("L4", "a client of a healed cluster cannot open log %u", WITNESS_LOG);
         return NULL;
     }

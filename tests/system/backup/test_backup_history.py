@@ -43,20 +43,21 @@ def gaps(cluster):
         in_gap.append(records(node, "orders")[-1]["time_ns"])
         append_mib(node, "orders", 2)
         trim_all(node, "orders")
-        done = run(node, "backup", dest, "--json")
+        done = run(node, "backup", dest, "--json", code=5)
         check(rows(json.loads(done.stdout))["orders"]["missed_records"] > 0 and b"were trimmed before" in done.stderr,
               f"the gap is reported: {done}")
     append(node, "orders", ["last"])
     row = rows(ask(node, "backup", dest))["orders"]
     check((row["copied_records"], row["missed_records"], manifest(dest)["format"]) == (1, 0, 3), f"{row}")
-    verify(dest)
+    refused(node, "backup", "--verify", dest, code=5, saying=["has a gap in 1"])
     late = records(node, "orders")
     remove(node, "orders")
     for time_ns in in_gap:
         refused(node, "restore", dest, "--until", time_ns, saying=["'orders'", "trimmed before they were copied"])
-    for options, expected in (([], late), (["--until", early[-1]["time_ns"]], early)):
-        run(node, "restore", dest, *options)
+    for options, expected in ([], late), (["--until", early[-1]["time_ns"]], early), (["--run", 1], early):
+        run(node, "restore", dest, *options, code=5 if expected is late else 0)
         check(records(node, "orders") == expected, f"the records of restore {options}")
+        run(node, "tail", "orders", "--from", "time:2001-01-01", code=int(expected is late))
         remove(node, "orders")
 
 

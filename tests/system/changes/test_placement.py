@@ -11,6 +11,7 @@ import folders  # noqa: F401
 from cluster import LEAT, PATIENCE, check, run_tests
 from members import (Load, add, ask, audit, by_id, conclude, create, fill, forget, healthy, lead, move, outsider,
                      placement, refused, replicas, run, settings, spawn, until, view)
+from readers import DURABLE, FROM_START, TIMEOUT, attach, make, next_of
 from replicas import lines, overwrite, segment_files
 from test_membership import SLOWLY, unthrottle
 
@@ -142,6 +143,22 @@ def reader_at_the_end_of_a_new_mirror(cluster):
     check(library.leat_reader_offset(reader) == 1, "the reader begins behind the old record")
     library.leat_reader_close(reader)
     library.leat_detach(client)
+
+
+def paused_reader_outlasts_its_mirror(cluster):
+    cluster.start()
+    log = create(cluster.nodes[0], "orders", 1)
+    other = outsider(cluster, log)
+    run(other, "append", "--log", log, data=b"one\n")
+    reader = make("reader_open", attach(other), log, FROM_START, ctypes.c_uint64(0), DURABLE)
+    check(next_of("reader_wait", reader, TIMEOUT) == (0, 0), "the first record")
+    other.stop()
+    other.start()
+    other.answer()
+    until(lambda: other.state(log) is None and not has_files(other, log), "the idle mirror to be deleted")
+    run(other, "append", "--log", log, data=b"two\n")
+    got = next_of("reader_wait", reader, TIMEOUT)
+    check(got == (0, 1), f"the reader gets {got}")
 
 
 def clients_on_every_node(cluster):
@@ -421,6 +438,8 @@ TESTS = [
     ("memory budgets limit replicas and mirrors", budgets_limit_placement, {**settings(), "budget": "8MiB"}),
     ("unused mirrors are evicted", unused_mirrors_are_evicted, {**settings(), "budget": "8MiB"}),
     ("a reader waits for the end of a new mirror", reader_at_the_end_of_a_new_mirror, settings()),
+    ("a paused reader outlasts its mirror", paused_reader_outlasts_its_mirror,
+     settings(mirror_idle="200ms", mirrors="full")),
     ("clients append and read on nodes without a replica", clients_on_every_node, settings(5)),
     ("mirrors do not count for a majority", mirrors_do_not_count, settings(5)),
     ("clients stay attached while their node gains and loses a replica", clients_stay_attached, settings(5)),

@@ -194,6 +194,25 @@ def restored_offset(cluster: Cluster) -> None:
     reader = make("reader_open", attach(node), ask(node, "log", "info", "a")["log"], FROM_START, c_uint64(0), DURABLE)
     said = call("reader_offset", reader)
     check(said == next_of("reader_wait", reader, TIMEOUT)[1] > 0, f"leat_reader_offset gives {said}")
+    for stored in (), ("--consumer", "c"):
+        done = run(node, "tail", "a", "--from", "-1h", "--count", 1, *stored, code=1)
+        check(done.stdout and b"trimmed" in done.stderr, f"from a time before the restored records: {done.stderr}")
+
+
+def added_partitions(cluster: Cluster) -> None:
+    """CG3. Only its descriptor makes the consumer look."""
+    node = cluster.start()
+    topic(node, "t", 1)
+    client = attach(node)
+    consumer = make("consumer_open", make("topic_open", client, b"t"), b"c", FROM_START, c_uint64(0), TIMEOUT)
+    library().lib.leat_consumer_reader.restype = c_void_p
+    reader, descriptor = c_void_p(call("consumer_reader", consumer)), call("poll_fd", client)
+    check(next_of("topic_reader_next", reader) == "EAGAIN", "the topic is empty")
+    run(node, "topic", "grow", "t", "--partitions", 2)
+    run(node, "append", "--log", "t.1", data=b"added\n")
+    while (got := next_of("topic_reader_next", reader)) == "EAGAIN":
+        check(select.select([descriptor], [], [], 10 * PATIENCE)[0], "it is woken in time")
+    check(got == (1, 0), f"the consumer gets {got}")
 
 
 def a_member_joins(cluster: Cluster) -> None:
@@ -306,6 +325,7 @@ TESTS = [
     ("no table is read during its restore", unfinished_restore, settings(1)),
     ("a grown table keeps its tombstones", grown_table, settings(1)),
     ("a reader of a restored log knows its first offset", restored_offset, settings(1)),
+    ("a consumer finds added partitions by itself", added_partitions, settings(1)),
     ("a member that joins stalls no partition", a_member_joins, settings(1)),
     ("a member renews its lease, or loses its transaction", leases, settings(1)),
     ("a member's feed gives its backlog at once", a_backlog_has_no_empty_reads, settings(1)),

@@ -123,7 +123,7 @@ def first_reader_reaches_the_end(cluster):
             check(shown.stdout == expected, f"tail {words}: {len(shown.stdout) // LINE} records, {shown.stderr}")
         one.kill()
         two.kill()
-        shown = run(three, "tail", "local")
+        shown = run(three, "tail", "local", code=1)
         check(shown.stdout == b"local\n" and b"may be missing" in shown.stderr, f"without a majority: {shown}")
         disk_of[three].thaw()
 

@@ -94,7 +94,7 @@ def tails(cluster):
     before = time.strftime("%Y-%m-%dT00:00:00Z", time.gmtime())
     today = start(node, "tail --from time:today").communicate(timeout=60 * PATIENCE)[1].decode()
     check(before in today or time.strftime("%Y-%m-%dT00:00:00Z", time.gmtime()) in today, today)
-    check(leat(node, "tail orders --from 999", says=["--from 999 is beyond the end", "next offset is 20"]) == "", "999")
+    check(leat(node, "tail orders --from 999", 1, ["--from 999 is beyond the end", "next offset is 20"]) == "", "999")
     leat(node, "tail orders --from 'time:2020-12-26 10:04:19'", says=["read as UTC", "10:04:19 local"], TZ="JST-9")
     in_tokyo = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(first // 10**9 + 9 * 3600))
     check(leat(node, f"tail orders --from '{in_tokyo} local'", TZ="JST-9") == numbers(0, 20), "local time")

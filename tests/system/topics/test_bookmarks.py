@@ -120,7 +120,8 @@ def leat_tail_keeps_bookmarks(cluster):
         same([tail(source, "--from", 1, "--count", 2), tail(source, "--from", 1), tail(source)],
              [[1, 2], [3, 4, 5, 6, 7], []])
     restore_topic(node, dest)
-    check(b"beyond the end of partition 0" in run(node, "tail", "--topic", "t", "--from", 8).stderr, "no warning")
+    for source in ("--topic", "t"), ("t.0",), ("t.0", "-f"):
+        refused(node, "tail", *source, "--from", 8, saying=["beyond the end", "next offset is 4"])
     write(node, 5)
     for source, partition in zip(places, ({}, {"partition": 0})):
         same([tail(source, code=1), tail(source)], [[{"rollback_offset": 4} | partition, 4, 5, 6, 7, 8], []])

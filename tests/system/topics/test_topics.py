@@ -214,8 +214,7 @@ def consumers(cluster):
         check([run(node, "tail", "plain", "--consumer", "late").stdout for _ in range(2)] == [text, b""], "a plain log")
         refused(node, "consumer", "rm", "late", code=2, saying=["2 consumers"])
         run(node, "log", "rm", "plain", "--yes")
-    run(node, "tail", "--consumer", "ahead", "--from", 5)  # as after a restore
-    run(node, "tail", "--consumer", "ahead")
+    check(b"begins at offset 0" in run(node, "tail", "--consumer", "ahead", "--from", 5).stderr, "no explanation")
     run(node, "append", data=b"first\n")
     check(run(node, "tail", "--consumer", "ahead").stdout == b"first\n", "an offset beyond the end")
     run(node, "consumer", "rm", "late", "--topic", name)

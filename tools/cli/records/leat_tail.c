@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/system/now.h"
-#include "leat/owner.h"
+#include "client/inspect.h"
 #include "records/tail_bookmarks.h"
 #include "records/tail_end.h"
 #include "records/verdicts.h"
@@ -19,7 +19,8 @@ static const char help[] =
     "\n"
     "Prints the committed records of LOG [1]. Without -n or --from it prints all of them.\n"
     "If the node is unavailable, it waits for 10 s, or with --follow indefinitely.\n"
-    "It also waits for a copy that is behind, and exits with 1 if that stands still for 10 s.\n"
+    "It exits with 1 if records may be missing: they are trimmed, --from is beyond the end, or\n"
+    "for 10 s no leader confirms the end and this node's copy stands still.\n"
     "\n"
     "  -n, --last N     the last N records; +N starts at the Nth oldest record\n"
     "  -f, --follow     keep waiting for new records\n"
@@ -85,7 +86,8 @@ static int tail_away(struct tail_run *run, const struct leat_reader *reader)
         run->away_ns = now;
     if (run->follow || now - run->away_ns < TAIL_PATIENCE_NS)
         return CLI_OK;
-    if (tail_bookmarks_explain_wait(&run->bookmarks, run->client) != CLI_OK)
+    if (tail_bookmarks_explain_wait(&run->bookmarks, run->client) != CLI_OK ||
+        tail_explain_wait(run->client) != CLI_OK)
         return CLI_FAILED;
     return cli_fail(CLI_UNREACHABLE, LEAT_ENONODE,
                     "tail: the node stopped answering: the records from offset "
@@ -132,6 +134,7 @@ static int tail_edge(const struct cli_common *common, struct tail_run *run, enum
     if (rc != LEAT_OK)
         return cli_fail_look(common, rc);
     leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
+    client_reader_expect(reader, run->end.position);
     do {
         rc = rc == LEAT_ENONODE ? leat_reader_wait(reader, 100000000, &record)
                                 : leat_reader_next(reader, &record);
@@ -162,7 +165,6 @@ static void tail_explain_end(const struct cli_common *common, struct tail_run *r
 {
     char text[CLI_QUORUM_BYTES];
     struct leat_log_info info;
-    struct leat_reader *reader;
     if (run->end.is_short && !run->follow)
         return;
     if ((leat_log_info(run->client, run->log, &info) == LEAT_OK && info.leader_node == 0 &&
@@ -171,22 +173,9 @@ static void tail_explain_end(const struct cli_common *common, struct tail_run *r
         cli_warn(common, "newer records may be missing (%s)", text);
     if (!run->follow)
         cli_warn_if_restoring(common, &run->log, 1);
-    if (run->printed > 0)
-        return;
-    if (run->start.kind == CLI_START_TIME && !run->follow)
+    if (run->printed == 0 && run->start.kind == CLI_START_TIME && !run->follow)
         cli_say(CLI_OK, "tail: the log has no record from %s or later",
                 cli_date_text(run->start.value, text));
-    if (run->start.kind != CLI_START_OFFSET || run->start.value == 0 ||
-        leat_reader_open(run->client, run->log, LEAT_FROM_END, 0, run->level, &reader) != LEAT_OK)
-        return;
-    struct leat_record record;
-    if (leat_reader_next(reader, &record) == LEAT_EAGAIN &&
-        leat_reader_offset(reader) < run->start.value)
-        cli_say(CLI_OK,
-                "tail: --from %" PRIu64
-                " is beyond the end of the log: its next offset is %" PRIu64,
-                run->start.value, leat_reader_offset(reader));
-    leat_reader_close(reader);
 }
 
 /* CLI_OK to go on. */
@@ -209,6 +198,9 @@ static int tail_error(const struct cli_common *common, struct tail_run *run,
         *ret_end = !run->follow;
         return CLI_OK;
     }
+    if (rc == LEAT_EROLLBACK && run->start.kind == CLI_START_OFFSET &&
+        leat_reader_offset(reader) < run->start.value)
+        return tail_fail_beyond(run->client, run->log, run->level, run->start.value);
     if (rc == LEAT_ETRIMMED || rc == LEAT_EROLLBACK || rc == LEAT_EVERIFYING ||
         rc == LEAT_EMALFORMED) {
         tail_moved(run, reader, rc);
@@ -303,11 +295,15 @@ static int tail_read(const struct cli_common *common, struct tail_run *run)
         exit_code = tail_place(common, run, &from, &value);
     if (exit_code != CLI_OK)
         return exit_code;
-    int rc = run->bookmarks.count > 0
-                 ? leat_reader_open_at(run->client, run->log, run->bookmarks.all, &reader)
-                 : leat_reader_open(run->client, run->log, from, value, run->level, &reader);
+    /* -n +N may count records that are still to come. */
+    uint32_t flags = run->start.kind == CLI_START_OFFSET ? 0 : LEAT_READ_UNCHECKED;
+    int rc =
+        run->bookmarks.count > 0
+            ? leat_reader_open_at(run->client, run->log, run->bookmarks.all, &reader)
+            : leat_reader_open(run->client, run->log, from, value, run->level | flags, &reader);
     if (rc != LEAT_OK)
         return tail_bookmarks_refused(&run->bookmarks, rc);
+    client_reader_expect(reader, run->end.position);
     exit_code = tail_all(common, run, reader);
     if (!run->follow)
         cli_warn_if_undecided(common, reader, run->log);
@@ -338,6 +334,7 @@ int cli_tail_log(const struct cli_common *common, const struct cli_tail_topic *o
                            .end_offset = UINT64_MAX,
                            .count = options->count,
                            .follow = options->follow,
+                           .end = {.follows = options->follow},
                            .level = options->level,
                            .options = options};
     int exit_code = cli_attach(common, &run.client);

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/compare.h"
 #include "dataplane/clock.h"
 #include "records/tail_bookmarks.h"
 #include "records/tail_end.h"
@@ -29,11 +30,12 @@ struct tail {
     uint64_t ends[LEAT_TOPIC_PARTITIONS_MAX];
     bool was_stale[LEAT_TOPIC_PARTITIONS_MAX];
     uint64_t printed;
-    uint64_t committed_ns, refreshed_ns;
+    uint64_t committed_ns;
     uint64_t away_ns;   /* since when the node has not given what there is; 0: it does */
     uint64_t waited_ns; /* when it last said that it waits for a segment */
     bool has_gap;       /* records are missing from the output, or were taken back */
     bool has_asked_ends;
+    bool resumes; /* at bookmarks */
     struct tail_end end;
     struct tail_bookmarks bookmarks;
 };
@@ -65,15 +67,16 @@ static int seek_by_count(struct tail *tail)
     bool from_end = start->kind == CLI_START_LAST;
     for (uint32_t i = 0; i < leat_topic_partitions(tail->topic); i++) {
         uint64_t oldest = 0, end = 0;
-        int rc = from_end ? leat_topic_offset(tail->topic, i, LEAT_FROM_END, 0, TIMEOUT_NS, &end)
-                          : LEAT_OK;
-        uint64_t last =
-            cli_last_records(tail->client, leat_topic_log(tail->topic, i), end, start->value);
+        int rc = leat_topic_offset(tail->topic, i, LEAT_FROM_END, 0, TIMEOUT_NS, &end);
+        uint64_t last = from_end ? cli_last_records(tail->client, leat_topic_log(tail->topic, i),
+                                                    end, start->value)
+                                 : 0;
         if (rc == LEAT_OK && (!from_end || (last < end && !is_readable(tail, i, last))))
             rc = leat_topic_offset(tail->topic, i, LEAT_FROM_START, 0, TIMEOUT_NS, &oldest);
         last = last > oldest ? last : oldest;
+        uint64_t offset = from_end ? last : least(oldest + start->value, larger(oldest, end));
         if (rc == LEAT_OK)
-            rc = leat_topic_reader_seek(tail->reader, i, from_end ? last : oldest + start->value);
+            rc = leat_topic_reader_seek(tail->reader, i, offset);
         if (rc != LEAT_OK)
             return fail_partition(tail, i, rc);
         tail->ends[i] = end;
@@ -138,23 +141,6 @@ static void warn_of_missing(const struct tail *tail)
     cli_warn_if_restoring(tail->common, logs, leat_topic_partitions(tail->topic));
 }
 
-/* Such an offset may stem from before a restore. */
-static void warn_if_beyond_end(const struct tail *tail)
-{
-    uint64_t offset = tail->options->start.value, end = 0;
-    for (uint32_t i = 0; i < leat_topic_partitions(tail->topic); i++) {
-        if (leat_topic_offset(tail->topic, i, LEAT_FROM_END, 0, WAIT_NS, &end) != LEAT_OK)
-            return; /* a missing leader has its own warning */
-        if (end >= offset)
-            continue;
-        cli_say(CLI_OK,
-                "tail: --from %" PRIu64 " is beyond the end of partition %" PRIu32
-                ": its next offset is %" PRIu64,
-                offset, i, end);
-        return;
-    }
-}
-
 /* A member of a group asks only about its own partitions. */
 static void ask_ends(struct tail *tail)
 {
@@ -182,6 +168,7 @@ static int reader_open(struct tail *tail)
     if (tail->options->consumer)
         return consumer_open(tail, from);
     const struct tail_bookmarks *saved = &tail->bookmarks;
+    tail->resumes = saved->count > 0;
     if (saved->count == 0 && start->kind == CLI_START_END)
         ask_ends(tail);
     int rc = saved->count > 0
@@ -192,8 +179,6 @@ static int reader_open(struct tail *tail)
         warn_of_missing(tail);
     if (rc != LEAT_OK)
         return tail_bookmarks_refused(saved, rc);
-    if (saved->count == 0 && start->kind == CLI_START_OFFSET && start->value > 0)
-        warn_if_beyond_end(tail);
     return start->kind == CLI_START_LAST || start->kind == CLI_START_SKIP ? seek_by_count(tail)
                                                                           : CLI_OK;
 }
@@ -269,10 +254,6 @@ static int commit_if_due(struct tail *tail)
 {
     uint64_t now_ns = leat_clock_monotonic_ns();
     bool is_due = (tail->consumer || tail->group) && now_ns - tail->committed_ns >= COMMIT_NS;
-    if (tail->options->follow && !tail->group && now_ns - tail->refreshed_ns >= CLI_SECOND_NS) {
-        (void)leat_topic_refresh(tail->topic); /* reading meets any error too */
-        tail->refreshed_ns = now_ns;
-    }
     return is_due ? commit(tail, false) : CLI_OK;
 }
 
@@ -314,7 +295,8 @@ static int note_away(struct tail *tail, int error)
         return cli_fail(CLI_FAILED, error,
                         "tail: the group's log takes no appends, so some records were not printed: "
                         "see leat health");
-    if (tail_bookmarks_explain_wait(&tail->bookmarks, tail->client) != CLI_OK)
+    if (tail_bookmarks_explain_wait(&tail->bookmarks, tail->client) != CLI_OK ||
+        tail_explain_wait(tail->client) != CLI_OK)
         return CLI_FAILED;
     return cli_fail(CLI_UNREACHABLE, LEAT_ENONODE,
                     "tail: the node stopped answering: some records were not printed");
@@ -345,6 +327,26 @@ static void note_move(struct tail *tail, uint32_t partition, int error)
                  ? "a restore or a forced recovery has undone consumed records"
                  : leat_error_text(error),
              leat_reader_offset(reader));
+}
+
+static bool is_beyond_end(const struct tail *tail, uint32_t partition)
+{
+    const struct cli_start *start = &tail->options->start;
+    return start->kind == CLI_START_OFFSET && !tail->group && !tail->consumer && !tail->resumes &&
+           leat_reader_offset(reader_of(tail, partition)) < start->value;
+}
+
+/* The partition goes on at its end, so that the others are still printed. */
+static int note_beyond_end(struct tail *tail, uint32_t partition)
+{
+    uint64_t end = 0;
+    tail->has_gap = true;
+    (void)tail_fail_beyond(tail->client, leat_topic_log(tail->topic, partition),
+                           tail->options->level, tail->options->start.value);
+    int rc = leat_topic_offset(tail->topic, partition, LEAT_FROM_END, 0, TIMEOUT_NS, &end);
+    if (rc == LEAT_OK)
+        rc = leat_topic_reader_seek(tail->reader, partition, end);
+    return rc == LEAT_OK ? CLI_OK : fail_partition(tail, partition, rc);
 }
 
 /* CR1: a partition does not end within its compacted records. */
@@ -406,6 +408,8 @@ static int read_one(struct tail *tail, bool *ret_is_done)
         tail->printed++;
         return commit_if_due(tail);
     }
+    if (rc == LEAT_EROLLBACK && is_beyond_end(tail, partition))
+        return note_beyond_end(tail, partition);
     if (rc == LEAT_ETRIMMED || rc == LEAT_EROLLBACK || rc == LEAT_EMALFORMED)
         note_move(tail, partition, rc);
     else if (rc == LEAT_EAGAIN || rc == LEAT_EDEADLINE)
@@ -452,7 +456,7 @@ static int read_all(struct tail *tail)
     if (is_done && others > 0)
         cli_warn(tail->common, "other members read %" PRIu32 " of the %" PRIu32 " partitions",
                  others, count);
-    else if (is_done)
+    else if (is_done && !tail->end.is_short)
         warn_of_missing(tail);
     int exit_code = tail->consumer || tail->group ? commit(tail, true) : CLI_OK;
     if (exit_code == CLI_OK && !tail->options->follow)
@@ -462,7 +466,7 @@ static int read_all(struct tail *tail)
 
 int cli_tail_topic(const struct cli_common *common, const struct cli_tail_topic *options)
 {
-    struct tail tail = {.common = common, .options = options};
+    struct tail tail = {.common = common, .options = options, .end.follows = options->follow};
     int exit_code = cli_attach(common, &tail.client);
     if (exit_code != CLI_OK)
         return exit_code;

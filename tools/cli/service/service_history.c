@@ -111,14 +111,16 @@ static int pass_run(struct pass *pass)
 }
 
 /* The offset of the first record from that time on, or else `end`. */
-static int offset_of_time(uint64_t time_ns, uint64_t end, uint64_t *ret_offset)
+static int offset_of_time(uint64_t time_ns, uint64_t end, uint64_t *ret_offset, bool *is_trimmed)
 {
     struct leat_reader *reader = NULL;
     struct leat_record record;
     int rc = leat_reader_open(history.store.client, history.store.logs[STORE_IN], LEAT_FROM_TIME,
                               time_ns, LEAT_ACK_DURABLE, &reader);
-    while (rc == LEAT_OK && (rc = history_read(&history, reader, 0, &record)) == LEAT_ETRIMMED)
+    while (rc == LEAT_OK && (rc = history_read(&history, reader, 0, &record)) == LEAT_ETRIMMED) {
+        *is_trimmed = true;
         rc = LEAT_OK;
+    }
     leat_reader_close(reader);
     *ret_offset = rc == LEAT_OK ? lesser(record.offset, end) : end;
     return rc == LEAT_EDEADLINE ? LEAT_OK : rc;
@@ -134,11 +136,11 @@ static int bounds_find(struct pass *pass)
                              "--from %" PRIu64 " is beyond the end: the next offset is %" PRIu64,
                              from->value, pass->end);
     if (rc == LEAT_OK && from->kind == CLI_START_TIME)
-        rc = offset_of_time(from->value, pass->end, &pass->begin);
+        rc = offset_of_time(from->value, pass->end, &pass->begin, &pass->was_trimmed);
     if (to->kind == CLI_START_OFFSET)
         pass->end = lesser(pass->end, to->value + 1);
     if (rc == LEAT_OK && to->kind == CLI_START_TIME)
-        rc = offset_of_time(time_after(to->value, 1), pass->end, &pass->end);
+        rc = offset_of_time(time_after(to->value, 1), pass->end, &pass->end, &(bool){false});
     return rc;
 }
 
@@ -161,13 +163,17 @@ static int last_find(struct pass *pass, uint64_t last)
     return LEAT_OK;
 }
 
-static void end_explain(const struct cli_common *common, const struct pass *pass)
+static void end_explain(const struct cli_common *common, struct pass *pass)
 {
     const struct history_filter *filter = pass->filter;
     (void)fflush(stdout);
-    if (pass->was_trimmed && filter->from.kind == CLI_START_OFFSET)
-        cli_warn(common, "the commands at --from %s are trimmed, so later ones come first",
-                 filter->from_text);
+    if (pass->was_trimmed &&
+        (filter->from.kind == CLI_START_OFFSET || filter->from.kind == CLI_START_TIME)) {
+        pass->has_gap = true;
+        (void)cli_say(CLI_FAILED,
+                      "%s: the commands at --from %s are trimmed, so later ones come first",
+                      common->name, filter->from_text);
+    }
     if (pass->has_direct && (filter->match || filter->wants_rejections || !filter->is_json))
         (void)cli_say(CLI_OK,
                       "direct replies are not logged: leat service replay %s --history -- PROGRAM "

@@ -42,7 +42,7 @@ enum leat_arena_flag {
     LEAT_ARENA_EXPELLED = 32,
     LEAT_ARENA_SPARSE = 64,    /* the horizon may lie in a segment that is not sealed (LG3) */
     LEAT_ARENA_CACHE = 128,    /* a tail cache: the node has no files of the log */
-    LEAT_ARENA_REPLACED = 256, /* set once: the log goes on in a copy of this file (H4) */
+    LEAT_ARENA_REPLACED = 256, /* the log goes on in another file (H4), also with DELETED */
 };
 
 /* One writer, many readers: a cache line for itself. */
