@@ -218,6 +218,37 @@ uint64_t leat_credentials_serial(const struct leat_credentials *credentials)
     return credentials->serial;
 }
 
+/* own_is_usable() has checked that they fit. */
+uint32_t leat_credentials_export(const struct leat_credentials *credentials,
+                                 uint8_t bytes[LEAT_TLS_FLIGHT_BYTES_MAX])
+{
+    STACK_OF(X509) *chain = NULL;
+    uint8_t *to = bytes;
+    (void)i2d_X509(SSL_CTX_get0_certificate(credentials->context), &to);
+    (void)SSL_CTX_get0_chain_certs(credentials->context, &chain);
+    for (int i = 0; i < sk_X509_num(chain); i++)
+        (void)i2d_X509(sk_X509_value(chain, i), &to);
+    return (uint32_t)(to - bytes);
+}
+
+bool leat_credentials_trust(const struct leat_credentials *credentials, const uint8_t *bytes,
+                            uint32_t length_bytes)
+{
+    STACK_OF(X509) *chain = sk_X509_new_null();
+    bool is_whole = chain && length_bytes > 0;
+    for (const uint8_t *at = bytes, *end = bytes + length_bytes; is_whole && at < end;) {
+        X509 *one = d2i_X509(NULL, &at, end - at);
+        is_whole = one && sk_X509_push(chain, one) > 0;
+        if (!is_whole)
+            X509_free(one);
+    }
+    bool is_trusted = is_whole && chain_verify(credentials->context, sk_X509_value(chain, 0), chain,
+                                               0) == X509_V_OK;
+    sk_X509_pop_free(chain, X509_free);
+    ERR_clear_error();
+    return is_trusted;
+}
+
 uint64_t leat_credentials_stamp(const struct leat_credential_files *files)
 {
     const char *const paths[] = {files->ca, files->own.certificate, files->own.key};

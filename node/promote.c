@@ -5,15 +5,11 @@
 #include "node/promote.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <inttypes.h>
-#include <linux/magic.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/statfs.h>
 #include <unistd.h>
 
 #include "directories.h"
@@ -192,52 +188,6 @@ static int check_directory(const struct promotion *promotion)
     return rc;
 }
 
-/* The journals and the last segments. Sealed segments take space only if they cannot be linked. */
-static uint64_t disk_need_bytes(const struct promotion *promotion, bool can_link)
-{
-    uint64_t bytes = LEAT_JOURNAL_BYTES;
-    while (bytes < promotion->config->journal_bytes)
-        bytes *= 2;
-    bytes = (bytes + bytes / 128) * promotion->config->worker_count; /* with the vote slots */
-    for (uint32_t i = 0; i < promotion->cut->log_count; i++) {
-        const struct leat_adopted_log *log = &promotion->cut->logs[i];
-        const struct leat_catalogue_row *row = catalogue_find(promotion->catalogue, log->log_id);
-        bytes += 2ull * LEAT_BLOCK_BYTES; /* its directory and genesis frame */
-        if (row && leat_adopted_needs_file(log, (row->flags & LEAT_BASE_SPARSE) != 0))
-            bytes += row->segment_bytes + (can_link ? 0 : log->end_pos - log->start_pos);
-    }
-    return bytes;
-}
-
-static int check_disk(const struct promotion *promotion)
-{
-    char place[LEAT_CONFIG_TEXT_BYTES];
-    struct stat data, standby;
-    struct statfs system;
-    memcpy(place, promotion->config->data_dir, sizeof(place));
-    for (char *end; stat(place, &data) != 0 && (end = strrchr(place, '/')) && place[1] != 0;)
-        end[end == place] = 0; /* where it will be made */
-    if (stat(place, &data) != 0 || statfs(place, &system) != 0 ||
-        stat(promotion->cut->origin, &standby) != 0)
-        return refuse(promotion, LEAT_ESYSTEM, "cannot look at %s and %s: %s", place,
-                      promotion->cut->origin, strerror(errno));
-    if (system.f_type == TMPFS_MAGIC || system.f_type == RAMFS_MAGIC)
-        return refuse(promotion, LEAT_ESYSTEM,
-                      "%s is in memory (tmpfs): set storage.data_dir to a directory on a disk",
-                      place);
-    bool can_link = data.st_dev == standby.st_dev;
-    uint64_t need_bytes = disk_need_bytes(promotion, can_link);
-    uint64_t free_bytes =
-        (uint64_t)system.f_bavail * system.f_frsize + (can_link ? promotion->cut->spare_bytes : 0);
-    if (need_bytes <= free_bytes)
-        return LEAT_OK;
-    return refuse(promotion, LEAT_ENOSPACE,
-                  "a promotion needs %" PRIu64 " MiB in %s, which has %" PRIu64
-                  " MiB free: free some space%s",
-                  mib_above(need_bytes), place, free_bytes >> 20,
-                  can_link ? "" : ", or keep the standby's directory on the same file system");
-}
-
 static int check_all(const struct promotion *promotion)
 {
     int rc = check_nodes(promotion);
@@ -245,12 +195,7 @@ static int check_all(const struct promotion *promotion)
         rc = check_logs(promotion);
     if (rc == LEAT_OK)
         rc = check_host(promotion);
-    if (rc == LEAT_OK)
-        rc = check_directory(promotion);
-    /* What an interrupted promotion has written is freed first. */
-    if (rc == LEAT_OK && !leat_adoption_is_interrupted(promotion->config->data_dir))
-        rc = check_disk(promotion);
-    return rc;
+    return rc == LEAT_OK ? check_directory(promotion) : rc;
 }
 
 int leat_node_check_promotion(const struct leat_config *config, const struct leat_adoption *cut,
@@ -261,8 +206,6 @@ int leat_node_check_promotion(const struct leat_config *config, const struct lea
     int rc = catalogue_read(&promotion);
     if (rc == LEAT_OK)
         rc = check_all(&promotion);
-    for (uint32_t i = 1; rc == LEAT_OK && i < cut->log_count; i++)
-        rc = leat_adopted_check(&cut->logs[i], error, error_bytes);
     free(promotion.catalogue);
     return rc;
 }

@@ -133,8 +133,8 @@ static int file_read(const char *path, struct recovery_file *file, size_t count,
     size_t behind = bytes_read(fd, forks, sizeof(*forks), count);
     close(fd);
     /* Without them, readers of the earlier history start over. */
-    if (behind < offsetof(struct recovery_forks, offsets) || behind != forks_bytes(forks) ||
-        forks->crc != forks_crc(forks))
+    if (behind < offsetof(struct recovery_forks, offsets) || forks->count > LEAT_LOGS_MAX ||
+        behind < forks_bytes(forks) || forks->crc != forks_crc(forks))
         forks->count = 0;
     if (done == count && magic == RECOVERY_REPORT_MAGIC && file->magic == DRILL_REPORT_MAGIC)
         return refuse(refusal, LEAT_EINVAL,

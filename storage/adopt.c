@@ -91,9 +91,8 @@ static int sealed_link(const struct adopting *adopting, const struct leat_adopte
     char from[ADOPT_PATH_BYTES], to[ADOPT_PATH_BYTES];
     adopt_segment_path(directory, base_pos, to);
     adopt_segment_path(log->directory, base_pos, from);
-    int rc = adopt_sealed_check(from, segment_bytes, adopting->error, adopting->error_bytes);
-    if (rc != LEAT_OK)
-        return rc;
+    if (leat_path_size(from) != (int64_t)segment_bytes)
+        return file_make(adopting, to, NULL, 0, segment_bytes);
     bool is_there = link(from, to) == 0 ||
                     ((errno == EXDEV || errno == EPERM) && file_copy(from, to, segment_bytes));
     return is_there ? LEAT_OK : failed(adopting, to);
@@ -174,7 +173,7 @@ static int adopt_log(struct adopting *adopting, const struct leat_identity *iden
     if (mkdir(path_in(worker_path, name, directory), 0700) != 0)
         return failed(adopting, directory);
     rc = adopt_segment_read(log, &shape, &last, adopting->error, adopting->error_bytes);
-    if (rc == LEAT_OK && leat_adopted_needs_file(log, sizes.is_sparse))
+    if (rc == LEAT_OK && leat_adopted_needs_file(log->end_pos, sizes.is_sparse))
         rc = file_make(adopting, adopt_segment_path(directory, last.base_pos, path), last.bytes,
                        block_of(log->end_pos) - last.base_pos, shape.segment_bytes);
     if (rc == LEAT_OK)

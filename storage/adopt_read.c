@@ -36,8 +36,7 @@ static int damaged(const struct leat_adopted_log *log, uint64_t base_pos, uint64
 {
     char path[ADOPT_PATH_BYTES];
     return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
-                       "%s is damaged at position %" PRIu64 " of log %" PRIu32
-                       ": use another standby host's copy",
+                       "%s is damaged at position %" PRIu64 " of log %" PRIu32,
                        adopt_segment_path(log->directory, base_pos, path), position, log->log_id);
 }
 
@@ -52,16 +51,17 @@ static int bytes_read(const struct leat_adopted_log *log, struct adopt_segment *
         open(adopt_segment_path(log->directory, segment->base_pos, path), O_RDONLY | O_CLOEXEC);
     int rc = fd >= 0 ? leat_file_read(fd, segment->bytes, block_end(length_bytes), 0) : LEAT_EIO;
     if (rc != LEAT_OK)
-        rc = leat_refuse(error, error_bytes, errno == ENOENT ? LEAT_ECORRUPT : LEAT_ESYSTEM,
+        rc = leat_refuse(error, error_bytes,
+                         errno == ENOENT || errno == EIO ? LEAT_ECORRUPT : LEAT_ESYSTEM,
                          "cannot read %s: %s", path, strerror(errno));
     if (fd >= 0)
         close(fd);
     return rc;
 }
 
-static bool base_describe(const struct leat_adopted_log *log, const uint8_t *bytes,
-                          uint64_t length_bytes, struct leat_format_config *ret_config,
-                          struct leat_format_log *ret_log)
+static bool base_describe(const struct leat_adopted_log *log, uint64_t base_pos,
+                          const uint8_t *bytes, uint64_t length_bytes,
+                          struct leat_format_config *ret_config, struct leat_format_log *ret_log)
 {
     const struct leat_frame *frame = (const void *)bytes;
     struct leat_base base;
@@ -80,8 +80,8 @@ static bool base_describe(const struct leat_adopted_log *log, const uint8_t *byt
         .service_flag = (uint8_t)(head->flags & LEAT_LABEL_OF_SERVICE),
         .generation = head->generation};
     const struct leat_log_shape shape = adopt_shape(&head->cluster, &found);
-    if (log->start_pos % shape.segment_bytes != 0 ||
-        leat_chain_at_base(&shape, log->start_pos, bytes, length_bytes, &chain) != LEAT_OK)
+    if (shape.segment_bytes != log->segment_bytes ||
+        leat_chain_at_base(&shape, base_pos, bytes, length_bytes, &chain) != LEAT_OK)
         return false;
     *ret_log = found;
     ret_config->cluster = head->cluster;
@@ -91,18 +91,29 @@ static bool base_describe(const struct leat_adopted_log *log, const uint8_t *byt
     return true;
 }
 
+static int segment_describe(const struct leat_adopted_log *log, uint64_t base_pos,
+                            struct leat_format_config *ret_config, struct leat_format_log *ret_log,
+                            char *error, unsigned error_bytes)
+{
+    struct adopt_segment segment = {.base_pos = base_pos};
+    uint64_t length_bytes = min_u64(BASE_READ_BYTES, log->end_pos - base_pos);
+    int rc = bytes_read(log, &segment, length_bytes, error, error_bytes);
+    if (rc == LEAT_OK &&
+        !base_describe(log, base_pos, segment.bytes, length_bytes, ret_config, ret_log))
+        rc = damaged(log, base_pos, base_pos, error, error_bytes);
+    leat_block_free(segment.bytes);
+    return rc;
+}
+
 int leat_adopted_describe(const struct leat_adopted_log *log, struct leat_format_config *ret_config,
                           struct leat_format_log *ret_log, char *error, unsigned error_bytes)
 {
-    struct adopt_segment first = {.base_pos = log->start_pos};
-    if (log->end_pos <= log->start_pos)
-        return damaged(log, log->start_pos, log->start_pos, error, error_bytes);
-    uint64_t length_bytes = min_u64(BASE_READ_BYTES, log->end_pos - log->start_pos);
-    int rc = bytes_read(log, &first, length_bytes, error, error_bytes);
-    if (rc == LEAT_OK && !base_describe(log, first.bytes, length_bytes, ret_config, ret_log))
-        rc = damaged(log, log->start_pos, log->start_pos, error, error_bytes);
-    leat_block_free(first.bytes);
-    return rc;
+    LEAT_ASSERT(log->start_pos < log->end_pos && log->start_pos % log->segment_bytes == 0);
+    uint64_t last_pos = (log->end_pos - 1) / log->segment_bytes * log->segment_bytes;
+    int rc = segment_describe(log, log->start_pos, ret_config, ret_log, error, error_bytes);
+    return rc == LEAT_ECORRUPT && last_pos > log->start_pos
+               ? segment_describe(log, last_pos, ret_config, ret_log, error, error_bytes)
+               : rc;
 }
 
 int adopt_segment_read(const struct leat_adopted_log *log, const struct leat_log_shape *shape,
@@ -110,50 +121,56 @@ int adopt_segment_read(const struct leat_adopted_log *log, const struct leat_log
 {
     uint64_t base_pos = segment->base_pos, extent;
     uint64_t end_pos = min_u64(log->end_pos, base_pos + shape->segment_bytes);
+    segment->begin = segment->end = (struct leat_chain){.position = base_pos};
     int rc = bytes_read(log, segment, end_pos - base_pos, error, error_bytes);
     if (rc != LEAT_OK)
         return rc;
-    segment->begin = (struct leat_chain){.position = base_pos};
     rc = leat_chain_at_base(shape, base_pos, segment->bytes, end_pos - base_pos, &segment->begin);
-    struct leat_chain *chain = &segment->end;
-    for (*chain = segment->begin; rc == LEAT_OK && chain->position < end_pos;)
-        rc = leat_frame_check(shape, chain, segment->bytes + (chain->position - base_pos),
-                              end_pos - chain->position, &extent);
+    struct leat_chain chain = segment->begin;
+    while (rc == LEAT_OK && chain.position < end_pos) {
+        rc = leat_frame_check(shape, &chain, segment->bytes + (chain.position - base_pos),
+                              end_pos - chain.position, &extent);
+        if (rc == LEAT_OK && !leat_chain_in_batch(&chain))
+            segment->end = chain;
+    }
     if (rc == LEAT_EVERSION)
         return leat_refuse(error, error_bytes, rc,
                            "log %" PRIu32 " has a frame of a newer release: upgrade leat",
                            log->log_id);
-    if (rc != LEAT_OK || chain->position != end_pos || leat_chain_in_batch(chain) ||
-        (end_pos == log->end_pos && chain->crc != log->end_crc))
-        return damaged(log, base_pos, chain->position, error, error_bytes);
+    if (rc == LEAT_OK && end_pos == log->end_pos && chain.crc != log->end_crc) {
+        segment->end = segment->begin; /* its frames are another history's */
+        return damaged(log, base_pos, base_pos, error, error_bytes);
+    }
+    if (rc != LEAT_OK || segment->end.position != end_pos)
+        return damaged(log, base_pos, chain.position, error, error_bytes);
     return LEAT_OK;
 }
 
-int adopt_sealed_check(const char *path, uint64_t segment_bytes, char *error, unsigned error_bytes)
+int leat_adopted_shorten(struct leat_adopted_log *log, uint64_t *ret_next_offset, char *error,
+                         unsigned error_bytes)
 {
-    if (leat_path_size(path) == (int64_t)segment_bytes)
-        return LEAT_OK;
-    return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
-                       "%s is missing or incomplete: use another standby host's copy", path);
-}
-
-int leat_adopted_check(const struct leat_adopted_log *log, char *error, unsigned error_bytes)
-{
-    char path[ADOPT_PATH_BYTES];
     struct leat_format_config founding = {0};
     struct leat_format_log sizes = {0};
     int rc = leat_adopted_describe(log, &founding, &sizes, error, error_bytes);
     if (rc != LEAT_OK)
         return rc;
     const struct leat_log_shape shape = adopt_shape(&founding.cluster, &sizes);
-    struct adopt_segment last = {.base_pos = leat_segment_base(&shape, log->end_pos - 1)};
-    rc = adopt_segment_read(log, &shape, &last, error, error_bytes);
-    leat_block_free(last.bytes);
-    for (uint64_t base_pos = log->start_pos; rc == LEAT_OK && base_pos < last.base_pos;
-         base_pos += shape.segment_bytes)
-        rc = adopt_sealed_check(adopt_segment_path(log->directory, base_pos, path),
-                                shape.segment_bytes, error, error_bytes);
-    return rc;
+    for (uint64_t base_pos = leat_segment_base(&shape, log->end_pos - 1);;
+         base_pos -= shape.segment_bytes) {
+        struct adopt_segment segment = {.base_pos = base_pos};
+        rc = adopt_segment_read(log, &shape, &segment, error, error_bytes);
+        leat_block_free(segment.bytes);
+        if (rc != LEAT_OK && rc != LEAT_ECORRUPT)
+            return rc;
+        if (segment.end.position > base_pos) {
+            log->end_pos = segment.end.position;
+            log->end_crc = segment.end.crc;
+            *ret_next_offset = segment.end.next_offset;
+            return LEAT_OK;
+        }
+        if (base_pos == log->start_pos)
+            return rc;
+    }
 }
 
 static void segment_visit(const struct leat_log_shape *shape, const struct adopt_segment *segment,

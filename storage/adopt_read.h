@@ -16,16 +16,13 @@ const char *adopt_segment_path(const char *directory, uint64_t base_pos,
 struct adopt_segment {
     uint8_t *bytes; /* for leat_block_free() */
     uint64_t base_pos;
-    struct leat_chain begin, end;
+    struct leat_chain begin, end; /* after a failure, `end` is behind the last whole batch */
 };
 
 /* Reads the segment at segment->base_pos and verifies its frames. The caller frees its bytes, also
  * after a failure. */
 int adopt_segment_read(const struct leat_adopted_log *log, const struct leat_log_shape *shape,
                        struct adopt_segment *segment, char *error, unsigned error_bytes);
-
-/* Checks only that the file is there, with its full size. */
-int adopt_sealed_check(const char *path, uint64_t segment_bytes, char *error, unsigned error_bytes);
 
 struct leat_log_shape adopt_shape(const struct leat_uuid *cluster,
                                   const struct leat_format_log *log);

@@ -598,7 +598,7 @@ resumes the wait.
 	terminal needs 20 lines for those.
 
 	*--standby* adds a line for a standby site. It takes the IP address and port of a follower's
-	*--metrics*. The JSON then has _standby_, with text, state (ok, behind, damaged, empty or down),
+	*--metrics*. The JSON then has _standby_, with text, state (ok, behind, damaged, unfit, empty or down),
 	and if there is a cut, cut_age_ns and stored_bytes. Any state but ok is also a problem.
 
 	A dash means that there is no such figure, or that it is unknown. A star marks a figure of which
@@ -762,24 +762,31 @@ On a standby host, _FILE_ configures its future node, and *--dir* _DIR_ names th
 	Stores a new cut every _TIME_ (1s). *--from* lists all servers of the main site, or a follower that
 	has *--listen*. It exits with 0 when it is stopped or promoted, and with 5 if the main site has lost
 	records that the stored cut has. It retries after other failures. Write an IPv6 address in brackets.
+	It keeps the disk space free that a promotion needs. Its /health fails when *standby status* does.
 	A link ends when the CA, the certificate or the key of one of its hosts changes, and is made again
 	with the new files. It gets new keys after *security.rekey*.
 
 *standby status* *--config* _FILE_ [*--wait* [*--timeout* _TIME_]]
 	Shows the cut's age, each log's next offset, and what delays a newer cut. It fails unless this host
-	could be promoted. *--wait* first waits for two new cuts with equal ends, and exits with 4 after
-	_TIME_ (1m). *--json* prints _directory_, _following_, _promoted_, _promotable_, _rounds_, _failures_,
-	_received_bytes_, _delay_ and _cut_. That is null, or has time_ns, age_ns, history, feature_level,
-	from, nodes and logs.
+	is ready to take over, and names each fault: _no-cut_, _host_, _room_, _damage_, _trust_, _stopped_
+	or _old_. The last three do not prevent a promotion. It exits with 5 for damage, which the follower
+	then repairs. *--wait* first waits for two new cuts with equal ends, and exits with 4 after _TIME_
+	(1m). *--json* prints _directory_, _following_, _promoted_, _promotable_, _ready_, _faults_ (each
+	with fault and text), _rounds_, _failures_, _received_bytes_, _delay_ and _cut_. That is null, or has
+	time_ns, age_ns, unread_bytes (that this command has not verified), history, feature_level, from,
+	nodes and logs.
 
-*standby promote* *--config* _FILE_ *--main-is-off* [*--from* _HOST_[:_PORT_],...]
+*standby promote* *--config* _FILE_ *--main-is-off* [*--from* _HOST_[:_PORT_],...] [*--accept-damage*]
 	Ends the following for good, and makes the node's data directory from the cut. Later records are
 	lost. It is refused while a server of the main site answers, or cannot be called, as when its name does
 	not resolve. *--from* names the servers in place of the follower's list. Then run *recover* with the old nodes as
 	*--lost*. *--json* prints _node_, _drill_, _config_, _data_dir_, _arena_dir_, _socket_, _cut_time_ns_,
-	_logs_ and _lost_.
+	_logs_, _lost_ and _faults_.
 
-*standby promote* *--config* _FILE_ *--drill* _DIR_
+	It refuses a host that *standby status* finds not promotable. *--accept-damage* accepts damaged
+	segments, except in log 0. Records that no other host has are then lost.
+
+*standby promote* *--config* _FILE_ *--drill* _DIR_ [*--accept-damage*]
 	Makes a node for tests in _DIR_, while the following goes on. Use _DIR_/leat.yaml for *recover* and
 	*leatd*. *status* shows _drill_ for that node. It gives no backup, and its keeper only reads the
 	object store.

@@ -24,8 +24,8 @@ def record(cluster: Cluster, folder: Path) -> None:
     host = Host(cluster).follow(Server(node))
     host.catch_up()
     host.stop()
-    cut = host.status(code=0)["cut"]
-    del cut["age_ns"]
+    cut = host.status(code=1)["cut"]
+    del cut["age_ns"], cut["unread_bytes"]
     folder.mkdir(exist_ok=True)
     (folder / "expected.json").write_text(json.dumps({"cluster": cluster.uuid, "cut": cut}, indent=1) + "\n")
     with tarfile.open(folder / "directory.tar.xz", "w:xz") as archive:

@@ -148,13 +148,16 @@ tests:
     interval: 1m
     input_series:
       - {series: 'leat_standby_cut_age_seconds{instance="sound"}', values: 1x19 30}
-      - {series: 'leat_standby_has_cut{instance="sound"}', values: 0x2 1x17}
-      - {series: 'leat_standby_damaged{instance="sound"}', values: 0x20}
+      - {series: 'leat_standby_fault{instance="sound",fault="no-cut"}', values: 1x2 0x17}
+      - {series: 'leat_standby_fault{instance="sound",fault="old"}', values: 0x19 1}
+      - {series: 'leat_standby_cut_age_seconds{instance="long-interval"}', values: 50x20}
+      - {series: 'leat_standby_fault{instance="long-interval",fault="old"}', values: 0x20}
       - {series: 'leat_standby_server_refusals_total{instance="sound"}', values: 0x15 1x4}
       - {series: 'up{job="leat-standby-follow",instance="sound"}', values: 1x20}
       - {series: 'leat_standby_cut_age_seconds{instance="a"}', values: 1+60x20}
-      - {series: 'leat_standby_has_cut{instance="b"}', values: 0x20}
-      - {series: 'leat_standby_damaged{instance="c"}', values: 1x20}
+      - {series: 'leat_standby_fault{instance="a",fault="old"}', values: 0 1x19}
+      - {series: 'leat_standby_fault{instance="b",fault="no-cut"}', values: 1x20}
+      - {series: 'leat_standby_fault{instance="c",fault="room"}', values: 1x20}
       - {series: 'up{job="leat-standby-serve",instance="d"}', values: 0x20}
       - {series: 'leat_standby_server_refusals_total{instance="e"}', values: 0+9x20}
     promql_expr_test:

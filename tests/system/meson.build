@@ -66,7 +66,7 @@ foreach name, bound : {'bookmarks': 900, 'caches': 400, 'client_nodes': 600, 'ti
       suite: ['system', 'unsanitized'] + (stage == 'slow' ? ['slow'] + more_suites.get(name, []) : []))
   endforeach
 endforeach
-foreach name : ['follow', 'holds', 'promote', 'serve', 'watch']
+foreach name : ['follow', 'holds', 'promote', 'serve', 'verdict', 'watch']
   foreach stage : ['short', 'slow']
     test('system standby ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('standby/test_' + name + '.py'),
       depends: system_depends, protocol: 'tap', timeout: 400, priority: 5,

@@ -136,7 +136,7 @@ _leat() {
     'standby serve') options='--config --listen --allow --pause --max-pause --metrics' common='--json --help' ;;
     'standby follow') options='--config --from --dir --interval --listen --allow --metrics' common='--json --help' ;;
     'standby status') options='--config --dir --wait --timeout' common='--json --help' ;;
-    'standby promote') options='--config --main-is-off --from --drill --dir' common='--json --help' ;;
+    'standby promote') options='--config --main-is-off --from --drill --dir --accept-damage' common='--json --help' ;;
     recover) options='--config --lost --report --dry-run --yes --accept-splits' common='--json --help' ;;
     inspect) options='--identity --logs --votes --journal --segments --frames' common='--json --help' ;;
     'replica export') options='--from --length-prefix --values-only' common='--json --help' ;;

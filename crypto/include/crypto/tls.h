@@ -27,6 +27,12 @@ int leat_credentials_load(const struct leat_credential_files *files,
                           unsigned error_bytes);
 void leat_credentials_free(struct leat_credentials *credentials);
 uint64_t leat_credentials_serial(const struct leat_credentials *credentials);
+/* Writes the node's certificate and its chain in DER, one after another. Returns their length. */
+uint32_t leat_credentials_export(const struct leat_credentials *credentials,
+                                 uint8_t bytes[LEAT_TLS_FLIGHT_BYTES_MAX]);
+/* Do its CAs trust a node that has exported these bytes? */
+bool leat_credentials_trust(const struct leat_credentials *credentials, const uint8_t *bytes,
+                            uint32_t length_bytes);
 /* A number that changes when one of the files, or its permissions, change. */
 uint64_t leat_credentials_stamp(const struct leat_credential_files *files);
 

@@ -15,8 +15,8 @@ struct leat_old_nodes {
     uint32_t ids[LEAT_NODES_MAX]; /* ascending */
 };
 
-/* SB13: could this node be promoted from the cut? Changes nothing. Returns 0, or an error and one
- * line that says what to change. */
+/* SB13: could this node run the cut? It reads only log 0, does not look at the disk's space, and
+ * changes nothing. Returns 0, or an error and one line that says what to change. */
 int leat_node_check_promotion(const struct leat_config *config, const struct leat_adoption *cut,
                               char *error, unsigned error_bytes);
 

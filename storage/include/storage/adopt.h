@@ -19,31 +19,34 @@ struct leat_adopted_log {
     uint32_t end_crc;   /* of the last frame */
     uint64_t start_pos; /* a segment's base */
     uint64_t end_pos;   /* all below is committed */
+    uint64_t segment_bytes;
 };
 
 struct leat_adoption {
     const struct leat_adopted_log *logs; /* by id; the first two are logs 0 and 1 */
     uint32_t log_count;
-    const char *origin;   /* the standby's directory, as an absolute path */
-    uint64_t spare_bytes; /* that the caller can free there before the adoption */
+    const char *origin; /* the standby's directory, as an absolute path */
     bool is_drill;
 };
 
-/* Reads a log's sizes and founders from the BASE frame of its first segment. */
+/* Reads a log's sizes and founders from the BASE frame of its first segment, or else of its last.
+ */
 int leat_adopted_describe(const struct leat_adopted_log *log, struct leat_format_config *ret_config,
                           struct leat_format_log *ret_log, char *error, unsigned error_bytes);
 
-/* Fails if the log's files would fail leat_storage_adopt(). Reads only what that reads. */
-int leat_adopted_check(const struct leat_adopted_log *log, char *error, unsigned error_bytes);
+/* Moves the log's end back until its last segment is whole. LEAT_ECORRUPT: nothing would be left.
+ */
+int leat_adopted_shorten(struct leat_adopted_log *log, uint64_t *ret_next_offset, char *error,
+                         unsigned error_bytes);
 
 /* Verifies and visits all frames of a log. */
 int leat_adopted_walk(const struct leat_adopted_log *log, leat_frame_visit *visit, void *context,
                       char *error, unsigned error_bytes);
 
 /* A sparse log has its first block in the journal, and no file. */
-static inline bool leat_adopted_needs_file(const struct leat_adopted_log *log, bool is_sparse)
+static inline bool leat_adopted_needs_file(uint64_t end_pos, bool is_sparse)
 {
-    return !is_sparse || log->end_pos >= LEAT_BLOCK_BYTES;
+    return !is_sparse || end_pos >= LEAT_BLOCK_BYTES;
 }
 
 /* True if the directory holds only the beginning of an adoption. */
@@ -51,8 +54,9 @@ bool leat_adoption_is_interrupted(const char *directory);
 
 /* As leat_storage_format(), but the journal says that the logs stopped cleanly at their ends.
  * `node` gives the directory, cluster, node id, workers and journal size. Sealed segments are
- * linked, or copied if that is impossible. Each last one is verified, and copied up to the end.
- * A failure leaves the directory empty. What a crash leaves is removed by the next call. */
+ * linked, or copied if that is impossible. A missing one becomes zeros, which the node finds
+ * damaged. Each last one is verified, and copied up to the end. A failure leaves the directory
+ * empty. What a crash leaves is removed by the next call. */
 int leat_storage_adopt(const struct leat_format_config *node, const struct leat_adoption *adoption,
                        char *error, unsigned error_bytes);
 

@@ -243,7 +243,8 @@ def cut_fills_disk(cluster):
         trim_all(node, "default")
         append_mib(node, "default", 2)
         host.follow(server).is_delayed("or enlarge it. The round needs up to 1.")
-        check("The stored cut keeps its 3." in host.status(code=0)["delay"] and host.stored() == before, host.delay())
+        check("The stored cut keeps its 3." in (status := host.status())["delay"] and status["promotable"] and
+              host.stored() == before, status)
         must_run("mount", "-o", "remount,size=6m", host.dir)
         same(host.catch_up()["default"]["start_position"], 5 * MIB)
         host.stop()
@@ -261,10 +262,11 @@ def round_fills_disk(cluster):
         append(node, "default", ["one"])
         host.follow(server).catch_up()
         host.stop()
-        append_mib(node, "default", 41)
-        host.follow(server).is_delayed("No space left")
+        append_mib(node, "default", 8)
+        host.follow(server).is_delayed("free for a promotion")
         server.stop()
-        host.status(code=0)
+        disk.fill(leave=32 * MIB)  # another program takes what the round has left
+        check((status := host.status(code=1))["promotable"] and "a drill cannot" in status["text"], status)
         must_run(LEAT, "standby", "promote", "--config", host.config, "--main-is-off")
         host.ends(0, "promoted")
         same(host.bases(1), [0])
@@ -311,7 +313,7 @@ def other_history(cluster):
     host.catch_up()
     gate.on(CUT, lambda body: patched(body, HISTORY_AT, "<Q", 7))
     host.ends(5, "name a new directory")
-    check("history 0000000000000007" in host.status(code=0)["delay"], "status tells why")
+    check("history 0000000000000007" in (status := host.status(code=1))["delay"] and status["promotable"], status)
 
 
 def rolled_back(cluster):
@@ -418,7 +420,8 @@ def damaged_files(cluster):
     trim_all(node, "default")
     until(lambda: not host.metric("damaged"), "the trim to end it")
     host.stop()
-    flip(host.dir / "cut", 100)
+    for name in "cut", "cut.copy":
+        flip(host.dir / name, 100)
     check("cut is damaged: its checksum is wrong" in host.status(code=5)["text"], "status")
     host.follow(server).ends(5, "follow into a new directory")
 
@@ -500,8 +503,8 @@ def format_1(cluster):
     issue(cluster.dir, cluster.uuid, 101, 102)
     must_run("tar", "--no-same-owner", "-xf", fixture / "directory.tar.xz", "-C", cluster.dir)
     host = Host(cluster)
-    cut = host.status(code=0)["cut"]
-    same({key: cut[key] for key in expected["cut"]}, expected["cut"])
+    check((status := host.status(code=1))["promotable"], status)
+    same({key: status["cut"][key] for key in expected["cut"]}, expected["cut"])
     is_whole(host)
 
 

@@ -142,7 +142,8 @@ def status_finds_the_damage_that_fails_a_promotion(cluster: Cluster) -> None:
             for words in ["status"], PROMOTE:
                 refuses(node, *words, saying=str(path), code=5)
             path.write_bytes(whole)
-        check(not standby(node, "status")["promoted"], "a refused promotion has ended the following")
+        status = standby(node, "status", code=1)
+        check(status["promotable"] and not status["promoted"], f"after the files are put back: {status}")
 
 
 def sb7_a_drill_changes_nothing(cluster: Cluster) -> None:
@@ -242,7 +243,7 @@ def sb16_stopped_nodes_tell_changes_from_elections(cluster: Cluster) -> None:
     with following(main, 11) as site:
         site.catch_up()
         end(site.followers[site.node])
-        ends = {row["name"]: row["end_position"] for row in standby(site.node, "status")["cut"]["logs"]}
+        ends = {row["name"]: row["end_position"] for row in standby(site.node, "status", code=1)["cut"]["logs"]}
 
     def changed() -> set[str]:
         main.stop()
@@ -446,7 +447,6 @@ def a_failed_promotion_can_be_repeated(cluster: Cluster) -> None:
         sealed.rename(aside := Path(site.cluster.dir, "aside"))
         refuses(node, *PROMOTE, saying=f"{sealed} is missing", code=5)
         aside.rename(sealed)
-        check(is_empty(node.data), "a failed promotion has left files")
         site.promote()
         check(records(node, "big") == data, "the log has changed")
 
@@ -468,7 +468,9 @@ def a_peer_repairs_a_damaged_sealed_segment(cluster: Cluster) -> None:
         main.lose()  # or the follower would repair it
         site.follow(node)
         until(lambda: "is damaged" in str(standby(node, "status", code=None)), "the follower to find the damage")
-        check("is damaged" in must_run(LEAT, "standby", *PROMOTE, "--config", node.config).stderr, "no warning")
+        refuses(node, *PROMOTE, saying="is damaged", code=5)
+        done = must_run(LEAT, "standby", *PROMOTE, "--accept-damage", "--config", node.config)
+        check("is damaged" in done.stderr, "no warning")
         site.promote()
         until(lambda: run(node, "tail", "--from", 0, code=None).stdout == data, "the repair")
 
@@ -487,7 +489,7 @@ def a_host_with_an_older_cut_repairs_the_only_voter(cluster: Cluster) -> None:
             file.seek(5000)
             file.write(b"damage")
         for each in site.cluster.nodes:
-            standby(each, *PROMOTE)
+            standby(each, *PROMOTE, "--accept-damage")
         paths = reports(site.cluster.nodes)
         for each in site.cluster.nodes:
             recover(each, "--lost", "1,2,3", *paths, "--yes")
@@ -514,6 +516,7 @@ def a_promotion_on_a_full_disk_can_be_repeated(cluster: Cluster) -> None:
             standby(node, *promote, code=-25, enter=["prlimit", f"--fsize={4 * MIB}", "--core=0"])
             disk.fill()
             refuses(node, *promote, saying="no space for")
+            check(is_empty(f"{node.data}/data"), "a failed promotion has left files")
             disk.make_room()
             standby(node, *promote)
             recover_all([node], "1")

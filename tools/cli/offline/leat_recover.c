@@ -14,6 +14,7 @@
 #include "common/leat_view.h"
 #include "node/audit.h"
 #include "node/node.h"
+#include "standby/trust.h"
 #include "storage/adopt.h"
 #include "txn/txn_splits.h"
 
@@ -120,13 +121,17 @@ static bool has_file(const struct leat_config *config, const char *name)
     return access(path, F_OK) == 0;
 }
 
+static bool is_promotion(const struct leat_config *config)
+{
+    return has_file(config, LEAT_PROMOTED_FILE) && !has_file(config, "recovery");
+}
+
 /* A standby's cut splits no transaction, so its promotion need not wait for the reading. */
 static void splits_find(struct dialogue *dialogue)
 {
     const struct leat_config *config = dialogue->config;
     char error[512] = "";
-    if (dialogue->at_risk == 0 || dialogue->accepts_splits ||
-        (has_file(config, LEAT_PROMOTED_FILE) && !has_file(config, "recovery")))
+    if (dialogue->at_risk == 0 || dialogue->accepts_splits || is_promotion(config))
         return;
     int rc = splits_foresee(config->data_dir, dialogue->planned, dialogue->planned_count,
                             dialogue->splits, &dialogue->unknown_count, error, sizeof(error));
@@ -178,7 +183,7 @@ static int recover_store(const struct cli_common *common, const struct leat_conf
                          const char *lost_text, struct dialogue *dialogue)
 {
     static struct planned_log planned[LEAT_LOGS_MAX];
-    char error[1024] = "";
+    char error[STANDBY_ERROR_BYTES] = "";
     struct cli_ids lost;
     const struct leat_recovery recovery = {.lost = lost.ids,
                                            .lost_count =
@@ -190,6 +195,11 @@ static int recover_store(const struct cli_common *common, const struct leat_conf
                                            .confirm = confirm};
     if (recovery.lost_count == 0)
         return cli_usage(common, "--lost is '%s', expected node ids such as 2,3", lost_text);
+    for (uint32_t i = 0; i < recovery.report_count && is_promotion(config); i++) {
+        int rc = standby_trust_check(config, recovery.reports[i], error);
+        if (rc != LEAT_OK)
+            return recover_fail(rc, error);
+    }
     cJSON *root = cJSON_CreateObject();
     dialogue->json = common->json;
     dialogue->logs = cJSON_AddArrayToObject(root, "logs");
@@ -226,7 +236,7 @@ int cli_recover(int count, char **arguments)
     struct cli_common common = {.name = "recover", .help = recover_help};
     struct dialogue dialogue = {0};
     const char *lost = NULL, *report = NULL;
-    char text[512] = "";
+    char text[STANDBY_ERROR_BYTES] = "";
     const struct cli_option options[] = {
         {"lost", CLI_TEXT, &lost, NULL},
         {"report", CLI_TEXT, &report, NULL},
@@ -256,6 +266,8 @@ int cli_recover(int count, char **arguments)
         return exit_code;
     }
     int rc = leat_node_report(&config, report, text, sizeof(text));
+    if (rc == LEAT_OK && is_promotion(&config))
+        rc = standby_trust_append(&config, report, text);
     if (rc != LEAT_OK)
         return recover_fail(rc, text);
     snprintf(text, sizeof(text), "wrote node %" PRIu32 "'s report to %.300s; keep the node stopped",

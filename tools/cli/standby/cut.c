@@ -2,12 +2,23 @@
  *
  * Checks and searches a standby's cut. Pure; any thread. Tests: tests/fuzz/standby.c.
  */
+#include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/crc.h"
 #include "standby/directory.h"
 
 #define HAS_END(text) ((text)[sizeof(text) - 1] == 0)
+
+int standby_fail(char *error, int rc, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(error, STANDBY_ERROR_BYTES, format, arguments);
+    va_end(arguments);
+    return rc;
+}
 
 static uint32_t cut_crc(const struct standby_cut *cut, size_t length_bytes)
 {

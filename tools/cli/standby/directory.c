@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,15 +16,6 @@
 
 #include "base/compare.h"
 #include "base/system/now.h"
-
-int standby_fail(char *error, int rc, const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(error, STANDBY_ERROR_BYTES, format, arguments);
-    va_end(arguments);
-    return rc;
-}
 
 int standby_fail_file(struct standby_directory *directory, const char *verb, const char *name)
 {
@@ -138,22 +128,34 @@ void standby_unpin(struct standby_directory *directory)
 
 /* ---- files ---- */
 
-static int cut_read(struct standby_directory *directory, int file, struct standby_cut **ret_cut)
+static const char *const cut_names[] = {"cut", "cut.copy"};
+
+DIR *standby_list(const struct standby_directory *directory, const char *name)
+{
+    int folder = openat(directory->descriptor, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *list = folder >= 0 ? fdopendir(folder) : NULL;
+    if (folder >= 0 && !list)
+        close(folder);
+    return list;
+}
+
+static int cut_read(struct standby_directory *directory, int file, const char *name,
+                    struct standby_cut **ret_cut)
 {
     struct stat status;
     const char *why = NULL;
     if (fstat(file, &status) != 0)
-        return standby_fail_file(directory, "read", "cut");
+        return standby_fail_file(directory, "read", name);
     /* A later format may be longer, and must be told from damage by its checksum. */
     size_t bytes = status.st_size < 16 * (off_t)STANDBY_CUT_BYTES_MAX ? (size_t)status.st_size : 0;
     struct standby_cut *cut = malloc(bytes + 1);
     if (!cut)
         return standby_fail(directory->error, LEAT_ENOMEM, "no memory for the cut");
     ssize_t got = pread(file, cut, bytes, 0);
-    int rc = got < 0 ? standby_fail_file(directory, "read", "cut")
+    int rc = got < 0 ? standby_fail_file(directory, "read", name)
                      : standby_cut_check(cut, (size_t)got, &why);
     if (why)
-        (void)standby_fail(directory->error, rc, "%s/cut %s: %s%s", directory->path,
+        (void)standby_fail(directory->error, rc, "%s/%s %s: %s%s", directory->path, name,
                            rc == LEAT_EVERSION ? "cannot be used" : "is damaged", why,
                            rc == LEAT_EVERSION ? "" : ": follow into a new directory");
     if (rc == LEAT_OK)
@@ -163,16 +165,32 @@ static int cut_read(struct standby_directory *directory, int file, struct standb
     return rc;
 }
 
-int standby_load(struct standby_directory *directory, struct standby_cut **ret_cut)
+static int cut_load(struct standby_directory *directory, const char *name,
+                    struct standby_cut **ret_cut)
 {
-    int file = openat(directory->descriptor, "cut", O_RDONLY | O_CLOEXEC);
+    int file = openat(directory->descriptor, name, O_RDONLY | O_CLOEXEC);
     if (file < 0 && errno == ENOENT)
         return standby_fail(directory->error, LEAT_ENOLOG, "%s has no cut yet", directory->path);
     if (file < 0)
-        return standby_fail_file(directory, "open", "cut");
-    int rc = cut_read(directory, file, ret_cut);
+        return standby_fail_file(directory, "open", name);
+    int rc = cut_read(directory, file, name, ret_cut);
     close(file);
     return rc;
+}
+
+/* A crash can leave the copy one cut behind. The follower mends that before it deletes that
+ * cut's segments. */
+int standby_load(struct standby_directory *directory, struct standby_cut **ret_cut)
+{
+    struct standby_directory second = *directory;
+    int rc = cut_load(directory, cut_names[0], ret_cut);
+    if (rc == LEAT_OK || rc == LEAT_EVERSION || rc == LEAT_ENOMEM)
+        return rc;
+    int copy_rc = cut_load(&second, cut_names[1], ret_cut);
+    if (rc != LEAT_ENOLOG && copy_rc != LEAT_OK)
+        return rc;
+    memcpy(directory->error, second.error, sizeof(second.error));
+    return copy_rc;
 }
 
 uint64_t standby_taken_ns(const struct standby_directory *directory, const struct standby_cut *cut)
@@ -195,33 +213,81 @@ static bool write_all(int file, const char *bytes, size_t length_bytes)
     return true;
 }
 
-int standby_replace(struct standby_directory *directory, const char *name, const void *bytes,
-                    size_t length_bytes, bool is_durable)
+static const char *draft_name(const char *name, char draft[STANDBY_NAME_BYTES])
+{
+    (void)snprintf(draft, STANDBY_NAME_BYTES, "%s.new", name);
+    return draft;
+}
+
+static int draft_write(struct standby_directory *directory, const char *name, const void *bytes,
+                       size_t length_bytes)
+{
+    char draft[STANDBY_NAME_BYTES];
+    int file = openat(directory->descriptor, draft_name(name, draft),
+                      O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (file < 0)
+        return standby_fail_file(directory, "create", draft);
+    int rc = write_all(file, bytes, length_bytes) && fsync(file) == 0
+                 ? LEAT_OK
+                 : standby_fail_file(directory, "write", name);
+    close(file);
+    return rc;
+}
+
+/* Renames the draft, or deletes it if `rc` is a failure. */
+static int draft_finish(struct standby_directory *directory, const char *name, int rc)
 {
     char draft[STANDBY_NAME_BYTES];
     int at = directory->descriptor;
-    (void)snprintf(draft, sizeof(draft), "%s.new", name);
-    int file = openat(at, draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (file < 0)
-        return standby_fail_file(directory, "create", draft);
-    bool is_done = write_all(file, bytes, length_bytes) && (!is_durable || fsync(file) == 0) &&
-                   renameat(at, draft, at, name) == 0 && (!is_durable || fsync(at) == 0);
-    int rc = is_done ? LEAT_OK : standby_fail_file(directory, "write", name);
-    close(file);
-    if (!is_done)
+    draft_name(name, draft);
+    if (rc == LEAT_OK && renameat(at, draft, at, name) != 0)
+        rc = standby_fail_file(directory, "write", name);
+    if (rc != LEAT_OK)
         (void)unlinkat(at, draft, 0);
     return rc;
 }
 
+static int names_flush(struct standby_directory *directory, int rc)
+{
+    return rc != LEAT_OK || fsync(directory->descriptor) == 0
+               ? rc
+               : standby_fail_file(directory, "flush", "");
+}
+
+static int file_replace(struct standby_directory *directory, const char *name, const void *bytes,
+                        size_t length_bytes)
+{
+    int rc = draft_write(directory, name, bytes, length_bytes);
+    return names_flush(directory, draft_finish(directory, name, rc));
+}
+
 int standby_store(struct standby_directory *directory, struct standby_cut *cut)
 {
+    int rc = LEAT_OK;
     standby_cut_seal(cut);
-    return standby_replace(directory, "cut", cut, standby_cut_bytes(cut), true);
+    for (unsigned i = 0; i < 2 && rc == LEAT_OK; i++)
+        rc = draft_write(directory, cut_names[i], cut, standby_cut_bytes(cut));
+    for (unsigned i = 0; i < 2; i++)
+        rc = draft_finish(directory, cut_names[i], rc);
+    return names_flush(directory, rc);
+}
+
+int standby_mend(struct standby_directory *directory, const struct standby_cut *cut)
+{
+    int rc = LEAT_OK;
+    for (unsigned i = 0; i < 2 && rc == LEAT_OK; i++) {
+        struct standby_cut *found = NULL;
+        (void)cut_load(directory, cut_names[i], &found);
+        if (!found || found->crc != cut->crc)
+            rc = file_replace(directory, cut_names[i], cut, standby_cut_bytes(cut));
+        free(found);
+    }
+    return rc;
 }
 
 int standby_end_following(struct standby_directory *directory, uint64_t timeout_ns)
 {
-    int rc = standby_replace(directory, "promoted", "", 0, true);
+    int rc = file_replace(directory, "promoted", "", 0);
     return rc == LEAT_OK ? standby_lock(directory, timeout_ns) : rc;
 }
 

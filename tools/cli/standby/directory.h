@@ -3,6 +3,8 @@
  * A standby's directory (docs/internals/standby.md, and format.md for the bytes).
  *
  *   cut                  struct standby_cut: the newest state that is whole
+ *   cut.copy             the same, for when `cut` is damaged
+ *   damaged-ID-BASE      a note of damage in that segment (damage.h)
  *   log-ID/BASE.segment  as a node's segment file, of full size
  *   lock                 flock: the follower has it while it runs, and then the promotion
  *   promoted             following has ended for good
@@ -20,10 +22,13 @@
 #ifndef LEAT_TOOLS_STANDBY_DIRECTORY_H
 #define LEAT_TOOLS_STANDBY_DIRECTORY_H
 
+#include <dirent.h>
+
 #include "base/layout/base_frame.h"
 
 #define STANDBY_MAGIC       "LEATSTBY"
 #define STANDBY_VERSION     1u
+#define STANDBY_REPAIR_FILE "segment.new"
 #define STANDBY_PATH_BYTES  512u
 #define STANDBY_ERROR_BYTES 1024u
 #define STANDBY_FROM_BYTES  1024u
@@ -81,6 +86,10 @@ _Static_assert(sizeof(struct standby_cut) == 8928, "no padding");
 
 /* ---- cut.c: pure ---- */
 
+/* Writes one line to a buffer of STANDBY_ERROR_BYTES, and returns `rc`. */
+int standby_fail(char *error, int rc, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
 static inline size_t standby_cut_bytes(const struct standby_cut *cut)
 {
     return sizeof(*cut) + cut->log_count * sizeof(cut->logs[0]);
@@ -130,21 +139,24 @@ int standby_pin(struct standby_directory *directory);
 bool standby_exclude_pins(struct standby_directory *directory);
 void standby_unpin(struct standby_directory *directory);
 
-/* The caller frees the cut. LEAT_ENOLOG: none is stored yet. Also as standby_cut_check(). */
+/* Reads `cut`, or else its copy. The caller frees the cut. LEAT_ENOLOG: none is stored yet. Also
+ * as standby_cut_check(). */
 int standby_load(struct standby_directory *directory, struct standby_cut **ret_cut);
 /* The stored cut's time, for its age. That can be ahead, because it never goes back with a clock.
  * Then it is the time at which this host has stored the cut. */
 uint64_t standby_taken_ns(const struct standby_directory *directory, const struct standby_cut *cut);
 /* Seals the cut, and replaces the stored one durably. Needs the lock. LEAT_ENOSPACE, LEAT_EIO. */
 int standby_store(struct standby_directory *directory, struct standby_cut *cut);
-/* Replaces a file by rename. */
-int standby_replace(struct standby_directory *directory, const char *name, const void *bytes,
-                    size_t length_bytes, bool is_durable);
+/* Rewrites each of the two files that does not hold this loaded cut. As standby_store(). */
+int standby_mend(struct standby_directory *directory, const struct standby_cut *cut);
 
 /* Writes `promoted` durably, waits until the follower has seen it and ended, and takes the lock.
  * The stored cut then never changes. It can be repeated. Errors: as standby_lock(). */
 int standby_end_following(struct standby_directory *directory, uint64_t timeout_ns);
 bool standby_is_promoted(const struct standby_directory *directory);
+
+/* Lists a folder of the directory. NULL: errno says why not. */
+DIR *standby_list(const struct standby_directory *directory, const char *name);
 
 /* Both are relative to `descriptor`, for openat() and linkat(). */
 #define STANDBY_NAME_BYTES 48u
@@ -153,8 +165,5 @@ const char *standby_segment_name(uint32_t log_id, uint64_t base_pos, char name[S
 
 /* Writes "cannot VERB PATH/NAME: " and errno's text. Returns LEAT_ENOSPACE or LEAT_EIO. */
 int standby_fail_file(struct standby_directory *directory, const char *verb, const char *name);
-/* Writes one line to a buffer of STANDBY_ERROR_BYTES, and returns `rc`. */
-int standby_fail(char *error, int rc, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
 
 #endif

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat standby follow: runs rounds until it is stopped or promoted (follower.h). The metrics'
- * thread reads only `figures` and the counters of bytes.
+ * leat standby follow: runs rounds until it is stopped or promoted (follower.h).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +13,6 @@
 #include "standby/server.h"
 
 #define BACKOFF_NS (50 * STANDBY_MS_NS) /* doubles with each failure, up to the interval */
-#define LATE_NS    (10 * STANDBY_SECOND_NS)
 #define TELL_NS    (10 * STANDBY_SECOND_NS)
 
 static const char help[] =
@@ -43,74 +41,13 @@ static const char help[] =
 static struct follower follower;
 static uint64_t interval_ns = STANDBY_SECOND_NS;
 
-static struct {
-    _Atomic uint64_t time_ns; /* of the stored cut; 0: none */
-    _Atomic uint64_t rounds, failures, logs, stored_bytes;
-    atomic_bool has_damage;
-    uint64_t began_ns;
-    bool listens;
-} figures;
-
-/* ---- metrics ---- */
-
-static uint64_t age_ns(void)
-{
-    uint64_t time_ns = figures.time_ns != 0 ? figures.time_ns : figures.began_ns;
-    return larger(leat_now_ns(CLOCK_REALTIME), time_ns) - time_ns;
-}
-
-static bool metrics_write(const void *context, FILE *out)
-{
-    const char *prefix = "leat_standby";
-    (void)context;
-    leat_metric_family(out, "leat_standby_cut_age_seconds",
-                       "Age of the stored cut; without one, the time since the follower's start");
-    (void)fprintf(out, "leat_standby_cut_age_seconds %.3f\n", (double)age_ns() / 1e9);
-    leat_metric(out, prefix, "has_cut", "1 if a cut is stored", figures.time_ns != 0);
-    leat_metric(out, prefix, "damaged", "1 if a file of the stored cut is damaged",
-                figures.has_damage);
-    leat_metric(out, prefix, "repairs_total", "Damaged segments that were fetched again",
-                follower.scrub.repairs);
-    leat_metric(out, prefix, "logs", "Logs in the stored cut", figures.logs);
-    leat_metric(out, prefix, "stored_bytes", "Bytes of those logs", figures.stored_bytes);
-    leat_metric(out, prefix, "rounds_total", "Rounds that stored a cut", figures.rounds);
-    leat_metric(out, prefix, "failures_total", "Rounds that failed", figures.failures);
-    leat_metric(out, prefix, "received_bytes_total", "Bytes received from servers",
-                follower.received_bytes);
-    leat_metric(out, prefix, "sent_bytes_total", "Bytes sent to servers", follower.sent_bytes);
-    if (figures.listens)
-        standby_server_metrics(out);
-    return true;
-}
-
-static bool health_write(const void *context, FILE *out)
-{
-    const char *problem = figures.time_ns == 0               ? "no cut is stored yet"
-                          : figures.has_damage               ? "the stored cut is damaged"
-                          : age_ns() > LATE_NS + interval_ns ? "the stored cut is old"
-                                                             : NULL;
-    (void)context;
-    (void)fprintf(out, "%s\n", problem ? problem : "ok");
-    return !problem;
-}
+/* ---- rounds ---- */
 
 static void state_publish(void)
 {
-    const struct standby_cut *cut = follower.stored;
-    figures.stored_bytes = cut ? standby_logs_bytes(cut) : 0;
-    figures.logs = cut ? cut->log_count : 0;
-    figures.time_ns = cut ? standby_taken_ns(&follower.directory, cut) : 0;
-    figures.rounds = follower.state.rounds;
-    figures.failures = follower.state.failures;
-    if (follower.scrub.has_damage && !figures.has_damage)
-        cli_say(CLI_OK, "standby follow: %s", follower.state.damage);
-    figures.has_damage = follower.scrub.has_damage;
-    follower.state.received_bytes = follower.received_bytes;
-    standby_state_write(&follower.directory, &follower.state);
-    standby_source_offer(follower.directory.path, cut ? cut->time_ns : 0);
+    standby_source_offer(follower.directory.path, follower.stored ? follower.stored->time_ns : 0);
+    follow_publish(&follower);
 }
-
-/* ---- rounds ---- */
 
 /* Tells of a failure at most once in ten seconds, and then of its end. */
 static void round_tell(int rc)
@@ -134,8 +71,8 @@ static void rest_until(uint64_t until_ns, bool has_new_cut)
     do {
         if (has_new_cut)
             follow_servers_tell(&follower);
-        if (follow_scrub(&follower))
-            state_publish();
+        follow_scrub(&follower);
+        state_publish();
         standby_sleep_until(least(until_ns, standby_now_ns() + STANDBY_SECOND_NS));
     } while (standby_now_ns() < until_ns && !standby_is_over());
 }
@@ -177,7 +114,7 @@ static int directory_begin(struct standby_directory *directory)
         return standby_fail(directory->error, LEAT_EEXISTS,
                             "%s was promoted: delete it, or name a new --dir", directory->path);
     if (rc == LEAT_OK) /* of a repair that was interrupted */
-        (void)unlinkat(directory->descriptor, FOLLOW_REPAIR_FILE, 0);
+        (void)unlinkat(directory->descriptor, STANDBY_REPAIR_FILE, 0);
     if (rc == LEAT_OK && (rc = standby_load(directory, &follower.stored)) == LEAT_ENOLOG)
         return LEAT_OK;
     if (rc == LEAT_OK && !leat_uuid_equal(&follower.stored->cluster, &follower.config->cluster))
@@ -187,6 +124,8 @@ static int directory_begin(struct standby_directory *directory)
     /* An earlier follower may have ended between its rename and its flush. */
     if (rc == LEAT_OK && fsync(directory->descriptor) != 0)
         return standby_fail_file(directory, "flush", "");
+    if (rc == LEAT_OK) /* if the disk is full, the next cut that is stored does it */
+        (void)standby_mend(directory, follower.stored);
     return rc;
 }
 
@@ -217,7 +156,8 @@ int cli_standby_follow(int count, char **arguments)
     static struct leat_config config;
     struct cli_common common = {
         .name = "standby follow", .help = help, .local = true, .reads_config_itself = true};
-    struct leat_http http = {.metrics = metrics_write, .health = health_write};
+    struct leat_http http = {
+        .metrics = follow_metrics_write, .health = follow_health_write, .context = &follower};
     const char *path = NULL, *listen = NULL, *allow = NULL, *metrics = NULL;
     const struct cli_option options[] = {{"from", CLI_TEXT, &follower.from, NULL},
                                          {"dir", CLI_TEXT, &path, NULL},
@@ -231,12 +171,14 @@ int cli_standby_follow(int count, char **arguments)
         (exit_code = standby_option_directory(&common, &config, path, true, &follower.directory)) !=
             CLI_OK)
         return exit_code;
-    follower.config = &config;
+    follower.config = follower.future = &config;
     int rc = directory_begin(&follower.directory);
     if (rc != LEAT_OK)
         return standby_command_fail(&common, rc, follower.directory.error);
-    figures.began_ns = leat_now_ns(CLOCK_REALTIME);
-    figures.listens = listen != NULL;
+    follower.listens = listen != NULL;
+    standby_state_read(&follower.directory, &follower.state);
+    follower.state =
+        (struct standby_state){.interval_ns = interval_ns, .stamp = follower.state.stamp};
     standby_watch(&follower.directory);
     (void)standby_fail(follower.state.delay, LEAT_OK, "the first round has not ended yet");
     state_publish();

@@ -60,6 +60,7 @@ int follow_aim(struct follower *follower, struct standby_cut *cut)
     }
     follower->target = cut;
     follower->copies = copies;
+    follower->allowance_bytes = 0;
     for (uint32_t i = 0; i < cut->log_count; i++) {
         const struct standby_log *log = &cut->logs[i];
         const struct standby_log *old = before ? standby_cut_log(before, log->row.log_id) : NULL;
@@ -143,6 +144,19 @@ static int flush_fail(struct follower *follower, uint32_t index, const char *nam
     return rc;
 }
 
+/* The file is gone. It is the stored cut's, and needs a repair, or the round must write it again.
+ */
+static int segment_miss(struct follower *follower, uint32_t index, uint64_t base_pos,
+                        const char *name)
+{
+    int rc = file_fail(follower, "open", name);
+    (void)standby_damage_note(
+        &follower->directory,
+        (struct standby_segment){follower->target->logs[index].row.log_id, base_pos});
+    follow_reset(follower, index);
+    return rc;
+}
+
 /* Writes from the copy's position up to `end_pos`. A segment is flushed when it is complete. */
 static int segment_write(struct follower *follower, uint32_t index, const uint8_t *bytes,
                          size_t length_bytes, uint64_t end_pos)
@@ -158,6 +172,8 @@ static int segment_write(struct follower *follower, uint32_t index, const uint8_
     copy->has_new_files |= at == 0;
     int file = openat(top, standby_segment_name(row->log_id, base_pos, name),
                       O_WRONLY | O_CLOEXEC | (at == 0 ? O_CREAT : 0), 0600);
+    if (file < 0 && errno == ENOENT)
+        return segment_miss(follower, index, base_pos, name);
     if (file < 0)
         return file_fail(follower, "open", name);
     bool is_sealed = end_pos == base_pos + row->segment_bytes;
@@ -197,8 +213,8 @@ int follow_write(struct follower *follower, uint32_t index, const uint8_t *bytes
     int rc = standby_frames_check(&shape, &chain, bytes, length_bytes, &used_bytes);
     if (rc != LEAT_OK || used_bytes != length_bytes || chain.position > log.end_pos)
         return rc == LEAT_EVERSION ? rc : LEAT_ECHAIN;
-    rc = segment_write(follower, index, bytes, length_bytes, chain.position);
-    if (rc != LEAT_OK)
+    if ((rc = follow_room_take(follower, length_bytes)) != LEAT_OK ||
+        (rc = segment_write(follower, index, bytes, length_bytes, chain.position)) != LEAT_OK)
         return rc;
     copy->chain = chain;
     copy->uuid = log.uuid;

@@ -40,7 +40,7 @@ static int frames_mend(struct repair *repair, const struct standby_message *mess
         return standby_fail(error, LEAT_ECORRUPT, "it sent damaged frames");
     return follow_write_all(repair->file, message->body, length_bytes, at)
                ? LEAT_OK
-               : draft_fail(repair->follower, "write", FOLLOW_REPAIR_FILE);
+               : draft_fail(repair->follower, "write", STANDBY_REPAIR_FILE);
 }
 
 /* SB5. If the next segment's BASE frame is damaged too, its own repair makes this check. */
@@ -75,7 +75,7 @@ static int segment_fetch(struct repair *repair, struct follow_server *server)
     const struct standby_range range = {repair->log->row.log_id, 0, repair->end_pos, repair->chain};
     if (ftruncate(repair->file, 0) != 0 ||
         ftruncate(repair->file, (off_t)repair->log->row.segment_bytes) != 0)
-        return draft_fail(follower, "write", FOLLOW_REPAIR_FILE);
+        return draft_fail(follower, "write", STANDBY_REPAIR_FILE);
     int rc = standby_link_send(link, STANDBY_READ, &range, sizeof(range));
     while (rc == LEAT_OK && (rc = standby_link_receive(link, true, &message)) == LEAT_OK &&
            message.head.kind == STANDBY_FRAMES)
@@ -114,10 +114,10 @@ static int draft_install(const struct repair *repair)
     const struct standby_log *aimed =
         follower->target ? standby_cut_log(follower->target, log_id) : NULL;
     if (fdatasync(repair->file) != 0)
-        return draft_fail(follower, "flush", FOLLOW_REPAIR_FILE);
+        return draft_fail(follower, "flush", STANDBY_REPAIR_FILE);
     if (mkdirat(top, standby_log_name(log_id, folder), 0700) != 0 && errno != EEXIST)
         return draft_fail(follower, "create", folder);
-    if (renameat(top, FOLLOW_REPAIR_FILE, top,
+    if (renameat(top, STANDBY_REPAIR_FILE, top,
                  standby_segment_name(log_id, repair->base_pos, name)) != 0)
         return draft_fail(follower, "replace", name);
     uint32_t index = aimed ? (uint32_t)(aimed - follower->target->logs) : 0;
@@ -136,14 +136,14 @@ int follow_repair(struct follower *follower, const struct standby_log *log, uint
         follower->target ? standby_cut_log(follower->target, log->row.log_id) : NULL;
     struct repair repair = {
         follower, log, base_pos, least(base_pos + log->row.segment_bytes, log->end_pos),
-        .file = openat(top, FOLLOW_REPAIR_FILE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600)};
+        .file = openat(top, STANDBY_REPAIR_FILE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600)};
     if (repair.file < 0)
-        return draft_fail(follower, "create", FOLLOW_REPAIR_FILE);
+        return draft_fail(follower, "create", STANDBY_REPAIR_FILE);
     follower->round_until_ns = standby_now_ns() + FOLLOW_ROUND_NS;
     int rc = servers_fetch(&repair, placed ? placed : log);
     if (rc == LEAT_OK)
         rc = draft_install(&repair);
     close(repair.file);
-    (void)unlinkat(top, FOLLOW_REPAIR_FILE, 0);
+    (void)unlinkat(top, STANDBY_REPAIR_FILE, 0);
     return rc;
 }

@@ -1,128 +1,124 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Reads the stored cut's files between rounds, so that damage is known before a promotion needs
- * them. Following goes on, and the damage is reported until that segment is repaired, or the cut no
- * longer has it. See follower.h.
+ * them, and repairs every segment that anybody has noted (SB18). Following goes on meanwhile. See
+ * follower.h.
  */
-#include <fcntl.h>
-#include <inttypes.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/compare.h"
 #include "common/leat_cli.h"
 #include "standby/follower.h"
 
 #define PASS_EVERY_NS (3600 * STANDBY_SECOND_NS)
+#define SLICE_NS      (100 * STANDBY_MS_NS) /* after which a round may run */
 #define REPAIR_REST   9u /* times as long as a failed repair took, during which no round ran */
 
-/* The page cache would hide what the disk has. */
-static int disk_fetch(void *source, uint32_t log_id, uint64_t base_pos, uint64_t position,
-                      size_t length_bytes, void *to)
-{
-    const struct standby_directory *directory = source;
-    char name[STANDBY_NAME_BYTES];
-    standby_segment_name(log_id, base_pos, name);
-    int file =
-        position == base_pos ? openat(directory->descriptor, name, O_RDONLY | O_CLOEXEC) : -1;
-    if (file >= 0) {
-        (void)posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
-        close(file);
-    }
-    return standby_fetch_file(source, log_id, base_pos, position, length_bytes, to);
-}
+/* ---- the scrub ---- */
 
-/* Goes to the first log from this id on. Its range ends where the cut does now. */
-static void log_begin(struct follower *follower, uint32_t log_id)
+/* Goes to the first segment of the stored cut from this one on. */
+static void scrub_seek(struct follower *follower, uint32_t log_id, uint64_t base_pos)
 {
-    struct follow_scrub *scrub = &follower->scrub;
     const struct standby_cut *cut = follower->stored;
-    const struct standby_log *log = cut->logs;
-    while (log < cut->logs + cut->log_count && log->row.log_id < log_id)
+    const struct standby_log *log = cut->logs, *end = cut->logs + cut->log_count;
+    while (log < end &&
+           (log->row.log_id < log_id || (log->row.log_id == log_id && log->end_pos <= base_pos)))
         log++;
-    scrub->is_running = log < cut->logs + cut->log_count;
-    if (scrub->is_running)
-        scrub->walk = (struct standby_walk){
-            .range = {log->row.log_id, 0, log->end_pos, {.position = log->start_pos}},
-            .shape = standby_log_shape(log),
-            .fetch = disk_fetch,
-            .source = &follower->directory,
-            .checks_pads = true,
-            .buffer = scrub->walk.buffer};
+    follower->scrub.is_running = log < end;
+    if (log < end)
+        standby_damage_walk(&follower->scrub.walk, &follower->directory, log,
+                            larger(log->start_pos, log->row.log_id == log_id ? base_pos : 0));
 }
 
-static void damage_note(struct follower *follower, int rc)
+/* False: it cannot go on now. It never passes damage that has no note. */
+static bool scrub_step(struct follower *follower, uint64_t rate)
 {
-    const struct standby_walk *walk = &follower->scrub.walk;
-    char name[STANDBY_NAME_BYTES];
-    uint64_t position = walk->range.chain.position;
-    follower->scrub.has_damage = true;
-    standby_segment_name(walk->range.log_id, leat_segment_base(&walk->shape, position), name);
-    if (rc == LEAT_EIO)
-        (void)standby_fail(follower->scrub.found, rc, "%s", follower->directory.error);
-    else
-        (void)standby_fail(follower->scrub.found, rc, "%s/%s is damaged at position %" PRIu64,
-                           follower->directory.path, name, position);
-    (void)standby_fail(follower->state.damage, rc, "%s", follower->scrub.found);
-}
-
-static void damage_repair(struct follower *follower, const struct standby_log *log)
-{
-    struct follow_scrub *scrub = &follower->scrub;
-    struct standby_range *range = &scrub->walk.range;
-    char delay[STANDBY_ERROR_BYTES], name[STANDBY_NAME_BYTES];
-    uint64_t began_ns = standby_now_ns();
-    uint64_t base_pos = leat_segment_base(&scrub->walk.shape, range->chain.position);
-    memcpy(delay, follower->state.delay, sizeof(delay));
-    follower->state.delay[0] = 0;
-    int rc = follow_repair(follower, log, base_pos);
-    if (rc == LEAT_OK) {
-        cli_say(CLI_OK, "standby follow: repaired %s/%s", follower->directory.path,
-                standby_segment_name(range->log_id, base_pos, name));
-        *range = (struct standby_range){range->log_id, 0, range->end_pos, {.position = base_pos}};
-        scrub->has_damage = false;
-        follower->state.damage[0] = 0;
-        scrub->repairs++;
-    } else {
-        (void)standby_fail(follower->state.damage, rc,
-                           "%s, and is not repaired yet (%s): promote another host if you can",
-                           scrub->found, follower->state.delay);
-        scrub->next_repair_ns = began_ns + (1 + REPAIR_REST) * (standby_now_ns() - began_ns);
+    struct standby_walk *walk = &follower->scrub.walk;
+    uint64_t from_pos = walk->range.chain.position;
+    const struct standby_segment segment = {walk->range.log_id,
+                                            leat_segment_base(&walk->shape, from_pos)};
+    if (!standby_segment_log(follower->stored, segment)) { /* trimmed or deleted */
+        scrub_seek(follower, segment.log_id, segment.base_pos);
+        return true;
     }
-    memcpy(follower->state.delay, delay, sizeof(delay));
+    int rc = standby_walk_step(walk);
+    follower->scrub.paid_ns += (walk->range.chain.position - from_pos) * STANDBY_SECOND_NS / rate;
+    if (rc == LEAT_ENOMEM || (rc != LEAT_OK && !standby_damage_note(&follower->directory, segment)))
+        return false;
+    if (rc != LEAT_OK)
+        scrub_seek(follower, segment.log_id, segment.base_pos + walk->shape.segment_bytes);
+    else if (standby_walk_is_done(walk))
+        scrub_seek(follower, segment.log_id + 1, 0);
+    return true;
 }
 
-bool follow_scrub(struct follower *follower)
+static void scrub_advance(struct follower *follower)
 {
     struct follow_scrub *scrub = &follower->scrub;
-    struct standby_range *range = &scrub->walk.range;
     uint64_t now_ns = standby_now_ns(), rate = follower->config->scrub_bytes_per_s;
-    if (!follower->stored || rate == 0)
-        return false;
-    bool had_damage = scrub->has_damage;
-    const struct standby_log *log = standby_cut_log(follower->stored, range->log_id);
+    if (rate == 0)
+        return;
     if (!scrub->is_running && now_ns >= scrub->next_pass_ns) {
         scrub->next_pass_ns = now_ns + PASS_EVERY_NS;
-        log_begin(follower, 0);
-    } else if (scrub->is_running && (!log || range->chain.position < log->start_pos)) {
-        scrub->has_damage = false;
-        follower->state.damage[0] = 0;
-        log_begin(follower, range->log_id);
-    } else if (log && scrub->has_damage && now_ns >= scrub->next_repair_ns) {
-        damage_repair(follower, log);
+        scrub_seek(follower, 0, 0);
     }
     scrub->paid_ns = larger(scrub->paid_ns + STANDBY_SECOND_NS, now_ns) - STANDBY_SECOND_NS;
-    while (scrub->is_running && !scrub->has_damage && scrub->paid_ns < now_ns &&
-           standby_now_ns() - now_ns < 100 * STANDBY_MS_NS) {
-        uint64_t from_pos = range->chain.position;
-        int rc = standby_walk_step(&scrub->walk);
-        if (rc == LEAT_ENOMEM)
-            break;
-        scrub->paid_ns += (range->chain.position - from_pos) * STANDBY_SECOND_NS / rate;
-        if (rc != LEAT_OK)
-            damage_note(follower, rc);
-        else if (standby_walk_is_done(&scrub->walk))
-            log_begin(follower, range->log_id + 1);
+    while (scrub->is_running && scrub->paid_ns < now_ns && standby_now_ns() - now_ns < SLICE_NS &&
+           scrub_step(follower, rate))
+        continue;
+}
+
+/* ---- repairs ---- */
+
+/* A note also goes if the file is whole again, as when an operator has put it back. */
+static void note_settle(struct follower *follower, const struct standby_log *log,
+                        struct standby_segment noted)
+{
+    struct standby_state *state = &follower->state;
+    char delay[STANDBY_ERROR_BYTES], name[STANDBY_NAME_BYTES];
+    uint64_t began_ns = standby_now_ns();
+    memcpy(delay, state->delay, sizeof(delay));
+    state->delay[0] = state->unrepaired[0] = 0;
+    int rc = follow_repair(follower, log, noted.base_pos);
+    if (rc == LEAT_OK) {
+        cli_say(CLI_OK, "standby follow: repaired %s/%s", follower->directory.path,
+                standby_segment_name(noted.log_id, noted.base_pos, name));
+        follower->scrub.repairs++;
     }
-    return had_damage || scrub->has_damage;
+    if (rc == LEAT_OK ||
+        standby_segment_verify(&follower->directory, log, noted.base_pos) == LEAT_OK) {
+        standby_damage_forget(&follower->directory, noted);
+    } else {
+        memcpy(state->unrepaired, state->delay, sizeof(state->unrepaired));
+        follower->scrub.next_repair_ns =
+            began_ns + (1 + REPAIR_REST) * (standby_now_ns() - began_ns);
+    }
+    memcpy(state->delay, delay, sizeof(delay));
+}
+
+/* The notes take turns, so that one that no server can repair holds up no other. */
+static void notes_settle(struct follower *follower)
+{
+    struct follow_scrub *scrub = &follower->scrub;
+    for (uint64_t until_ns = standby_now_ns() + SLICE_NS;
+         standby_now_ns() >= scrub->next_repair_ns && standby_now_ns() < until_ns;
+         scrub->turn.base_pos++) {
+        if (!standby_damage_seek(&follower->directory, &scrub->turn)) {
+            scrub->turn = (struct standby_segment){0};
+            return;
+        }
+        const struct standby_log *log = standby_segment_log(follower->stored, scrub->turn);
+        if (log)
+            note_settle(follower, log, scrub->turn);
+        else
+            standby_damage_forget(&follower->directory, scrub->turn);
+    }
+}
+
+void follow_scrub(struct follower *follower)
+{
+    if (!follower->stored)
+        return;
+    scrub_advance(follower);
+    notes_settle(follower);
 }

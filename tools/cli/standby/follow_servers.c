@@ -91,6 +91,7 @@ static int server_connect(struct follower *follower, struct follow_server *serve
         return rc;
     if (message.head.kind != STANDBY_WELCOME)
         return standby_fail(link->error, LEAT_EPROTO, "it sent a message out of turn");
+    follower->state.stamp = link->stamp;
     server->is_follower = message.value != 0;
     server->cut_bytes = 0;
     link->silence_ns = STANDBY_SILENCE_NS;

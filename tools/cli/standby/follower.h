@@ -2,25 +2,29 @@
  *
  * leat standby follow (docs/internals/standby.md). One thread runs all of this.
  *
- *   follow.c          the command, its loop and its metrics
+ *   follow.c          the command and its loop
  *   follow_round.c    one round: takes a cut, has it copied, and stores it (SB1 to SB3, SB5)
  *   follow_servers.c  the links to the servers (SB11)
  *   follow_copy.c     asks the servers for the frames (SB12)
  *   follow_files.c    how far each log is copied, and its files (SB2, SB4)
- *   follow_scrub.c    verifies the stored cut's files again
+ *   follow_room.c     keeps the room that a promotion needs (SB3)
+ *   follow_scrub.c    verifies the stored cut's files again, and settles notes of damage (SB18)
  *   follow_repair.c   fetches a damaged one again
+ *   follow_verdict.c  shows the verdict, and the metrics (SB13)
  *
  * A function that fails returns a negative enum leat_error. Tests: tests/system/standby/.
  */
 #ifndef LEAT_TOOLS_STANDBY_FOLLOWER_H
 #define LEAT_TOOLS_STANDBY_FOLLOWER_H
 
+#include <stdio.h>
+
 #include "base/local/cut.h"
+#include "standby/damage.h"
 #include "standby/link.h"
 #include "standby/state.h"
 
-#define FOLLOW_ROUND_NS    (LEAT_HOLD_NS - 5 * STANDBY_SECOND_NS) /* SB6: it ends before its hold */
-#define FOLLOW_REPAIR_FILE "segment.new"
+#define FOLLOW_ROUND_NS (LEAT_HOLD_NS - 5 * STANDBY_SECOND_NS) /* SB6: it ends before its hold */
 
 struct follow_server {
     struct standby_address address;
@@ -49,16 +53,17 @@ struct follow_copy {
 
 struct follow_scrub {
     struct standby_walk walk;
-    bool is_running; /* `walk` is within a pass */
-    bool has_damage; /* where `walk` stands */
+    bool is_running;             /* `walk` is within a pass */
+    struct standby_segment turn; /* the next repair is of the first note from here on */
     uint64_t paid_ns, next_pass_ns, next_repair_ns;
     _Atomic uint64_t repairs;
-    char found[STANDBY_ERROR_BYTES]; /* the damage */
 };
 
 struct follower {
-    const struct leat_config *config;
+    const struct leat_config *config; /* as at the start */
+    const struct leat_config *future; /* as a promotion would read it */
     const char *from;
+    bool listens;
     struct standby_directory directory;
     struct follow_server *servers;
     uint32_t server_count;
@@ -72,6 +77,7 @@ struct follower {
     bool has_new_logs;          /* the directory itself is not flushed */
     bool must_stop;             /* no later round can store a cut safely (SB5) */
     uint64_t round_until_ns;
+    uint64_t allowance_bytes; /* that the round may write before it looks at the disk again */
     struct standby_walk walk; /* for resuming and repairing */
     struct follow_scrub scrub;
 
@@ -139,6 +145,11 @@ int follow_flush(struct follower *follower);
 bool follow_write_all(int file, const uint8_t *bytes, uint64_t length_bytes, uint64_t at);
 bool follow_name_flush(const struct follower *follower, const char *name);
 
+/* ---- follow_room.c ---- */
+
+/* Before the round writes so much. LEAT_ENOSPACE: it must not. */
+int follow_room_take(struct follower *follower, uint64_t length_bytes);
+
 /* ---- follow_repair.c ---- */
 
 /* `log` is of the stored cut. Empty state.delay first: it gets the line of a failure. */
@@ -146,8 +157,15 @@ int follow_repair(struct follower *follower, const struct standby_log *log, uint
 
 /* ---- follow_scrub.c ---- */
 
-/* Verifies as much as storage.scrub allows since the last call, or repairs what it has found.
- * True: state.damage may have changed. */
-bool follow_scrub(struct follower *follower);
+/* Verifies as much as storage.scrub allows since the last call, and repairs noted segments. */
+void follow_scrub(struct follower *follower);
+
+/* ---- follow_verdict.c ---- */
+
+/* Gathers the facts anew, for leat standby status and for the two functions below. */
+void follow_publish(struct follower *follower);
+/* For struct leat_http, whose context is the follower. */
+bool follow_metrics_write(const void *context, FILE *out);
+bool follow_health_write(const void *context, FILE *out);
 
 #endif

@@ -223,6 +223,12 @@ int standby_credentials(const struct leat_config *config, struct leat_credential
                                  STANDBY_ERROR_BYTES);
 }
 
+uint64_t standby_credentials_stamp(const struct leat_config *config)
+{
+    const struct leat_credential_files files = files_of(config);
+    return leat_credentials_stamp(&files);
+}
+
 static int tls_send(struct standby_link *link)
 {
     return socket_send(link, link->wire,
@@ -258,10 +264,9 @@ static int tls_feed(struct standby_link *link, enum leat_tls_state *ret_state)
 int standby_link_secure(struct standby_link *link, const struct leat_config *config, bool initiates,
                         uint32_t peer_id, uint64_t serial_min)
 {
-    const struct leat_credential_files files = files_of(config);
     struct leat_credentials *credentials = NULL;
     link->config = config;
-    link->stamp = leat_credentials_stamp(&files); /* before they are read */
+    link->stamp = standby_credentials_stamp(config); /* before they are read */
     link->looked_ns = link->keyed_ns = standby_now_ns();
     link->key_batches = 0;
     int rc = standby_credentials(config, &credentials, link->error);
@@ -285,11 +290,10 @@ int standby_link_secure(struct standby_link *link, const struct leat_config *con
 
 static bool files_have_changed(struct standby_link *link, uint64_t now_ns)
 {
-    const struct leat_credential_files files = files_of(link->config);
     if (now_ns - link->looked_ns < FILES_LOOK_NS)
         return false;
     link->looked_ns = now_ns;
-    return leat_credentials_stamp(&files) != link->stamp;
+    return standby_credentials_stamp(link->config) != link->stamp;
 }
 
 static bool key_renew(struct standby_link *link, uint64_t now_ns)

@@ -68,6 +68,8 @@ void standby_sleep_until(uint64_t until_ns);
 /* Reads the files of `config`. The caller frees the credentials. */
 int standby_credentials(const struct leat_config *config, struct leat_credentials **ret_credentials,
                         char *error);
+/* A number that changes with those files. */
+uint64_t standby_credentials_stamp(const struct leat_config *config);
 
 int standby_link_connect(struct standby_link *link, const struct leat_endpoint *endpoint);
 void standby_link_close(struct standby_link *link);

@@ -57,3 +57,27 @@ int standby_option_metrics(const struct cli_common *common, const char *address,
                         common->name, address, strerror(errno));
     return CLI_OK;
 }
+
+void standby_faults_put(cJSON *root, const struct standby_verdict *verdict)
+{
+    cJSON *faults = cJSON_AddArrayToObject(root, "faults");
+    for (unsigned fault = 0; fault < STANDBY_FAULT_COUNT; fault++) {
+        if (verdict->faults[fault].error == LEAT_OK)
+            continue;
+        cJSON *row = cJSON_CreateObject();
+        cJSON_AddStringToObject(row, "fault", standby_fault_name(fault));
+        cJSON_AddStringToObject(row, "text", verdict->faults[fault].text);
+        cJSON_AddItemToArray(faults, row);
+    }
+}
+
+void standby_faults_print(const struct standby_verdict *verdict, enum standby_fault first)
+{
+    for (unsigned fault = first; fault < STANDBY_FAULT_COUNT; fault++) {
+        if (verdict->faults[fault].error == LEAT_OK)
+            continue;
+        printf("fault     %s: ", standby_fault_name(fault));
+        cli_put_text(verdict->faults[fault].text);
+        (void)putchar('\n');
+    }
+}

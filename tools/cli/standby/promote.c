@@ -12,17 +12,19 @@
 #include "common/leat_cli.h"
 #include "node/audit.h"
 #include "standby/commands.h"
-#include "standby/state.h"
+#include "standby/facts.h"
+#include "standby/options.h"
 #include "standby/sweep.h"
 
 #define FOLLOWER_NS (30 * CLI_SECOND_NS)
 
 static const char promote_help[] =
-    "usage: leat standby promote --config FILE --main-is-off [--from LIST] [--dir DIR] [--json]\n"
-    "       leat standby promote --config FILE --drill DIR [--dir DIR] [--json]\n"
+    "usage: leat standby promote --config FILE --main-is-off [--from LIST] [OPTION...]\n"
+    "       leat standby promote --config FILE --drill DIR [OPTION...]\n"
     "\n"
     "Makes a node's data directory from the standby's cut. Records behind the cut are lost.\n"
-    "storage.data_dir must be empty. If the command fails or is interrupted, run it again.\n"
+    "storage.data_dir must be empty. If the command fails or is interrupted, run it again. It\n"
+    "accepts an old cut and a stopped follower, and shows them as leat standby status does.\n"
     "\n"
     "  1. Turn off the main site's nodes, client nodes and servers. They must stay off for good.\n"
     "  2. Run this command on every standby host. It prints the ids of the old nodes.\n"
@@ -39,6 +41,10 @@ static const char promote_help[] =
     "                 Use that file for step 3. Afterwards stop the node, and delete DIR and the\n"
     "                 directory drill in memory.arena_dir\n"
     "  --dir DIR      the standby's directory (default: storage.data_dir with .standby added)\n"
+    "  --accept-damage\n"
+    "                 promote a host with damaged segments. The other hosts supply their records.\n"
+    "                 Records that no host has are lost\n"
+    "  --json         print one JSON object\n"
     "\n"
     "examples:\n"
     "  leat standby promote --config node101.yaml --main-is-off\n"
@@ -48,43 +54,72 @@ struct promoting {
     struct leat_config config;
     struct standby_directory directory;
     struct standby_cut *cut;
-    struct standby_state state;
-    struct leat_old_nodes old;
+    struct standby_facts facts;
+    struct standby_verdict verdict;
+    struct promote_order order;
     const char *drill; /* NULL: the main site is off */
     const char *from;  /* NULL: the cut's */
 };
+
+/* Loads the cut, and judges it as leat standby status does (SB13). */
+static void verdict_find(struct promoting *promoting)
+{
+    uint64_t unread_bytes;
+    promoting->cut = standby_facts_gather(&promoting->config, &promoting->directory,
+                                          &promoting->facts, &unread_bytes);
+    if (promoting->drill) /* it frees nothing of a round */
+        promoting->facts.room.spare_bytes = 0;
+    standby_judge(&promoting->facts, &promoting->verdict);
+}
+
+static int verdict_obey(struct promoting *promoting)
+{
+    const struct standby_verdict *verdict = &promoting->verdict;
+    if (promoting->order.accepts_damage ? verdict->is_salvageable : verdict->is_promotable)
+        return LEAT_OK;
+    const struct standby_finding *fault = standby_verdict_fault(verdict);
+    return standby_fail(promoting->directory.error, fault->error, "%s", fault->text);
+}
 
 static int drill(struct promoting *promoting)
 {
     struct standby_directory *directory = &promoting->directory;
     int rc = promote_configure_drill(&promoting->config, promoting->drill, directory);
-    return rc == LEAT_OK
-               ? promote_write(&promoting->config, directory, promoting->cut, true, &promoting->old)
-               : rc;
+    if (rc != LEAT_OK)
+        return rc;
+    verdict_find(promoting);
+    if ((rc = verdict_obey(promoting)) != LEAT_OK)
+        return rc;
+    return promote_write(&promoting->config, directory, promoting->cut, &promoting->order);
 }
 
-/* An unfinished round may have filled the disk. */
+/* An unfinished round may have taken some of the room. */
 static int node_write(struct promoting *promoting)
 {
     struct standby_directory *directory = &promoting->directory;
     struct standby_sweep sweep = {.directory = directory, .stored = promoting->cut};
-    int rc = promote_write(&promoting->config, directory, promoting->cut, false, &promoting->old);
-    if (rc != LEAT_ENOSPACE)
+    struct standby_room room;
+    int rc = standby_room_measure(&promoting->config, directory, promoting->cut, &room);
+    if (rc != LEAT_OK)
         return rc;
-    (void)standby_sweep_others(&sweep, NULL);
-    if (sweep.bytes == 0)
-        return rc;
-    return promote_write(&promoting->config, directory, promoting->cut, false, &promoting->old);
+    if (room.need_bytes > room.free_bytes)
+        (void)standby_sweep_others(&sweep, NULL);
+    return promote_write(&promoting->config, directory, promoting->cut, &promoting->order);
 }
 
 /* The following goes on if the promotion is refused. Its last round may store a newer cut. */
 static int take_over(struct promoting *promoting)
 {
     struct standby_directory *directory = &promoting->directory;
+    verdict_find(promoting);
+    if (!promoting->cut)
+        return verdict_obey(promoting);
     int rc =
         promote_probe(promoting->from ? promoting->from : promoting->cut->from, directory->error);
-    if (rc == LEAT_OK && !standby_is_promoted(directory))
-        rc = promote_check(&promoting->config, directory, promoting->cut);
+    if (promoting->facts.is_promoted && promoting->facts.host.error == LEAT_EEXISTS)
+        promoting->verdict = (struct standby_verdict){0}; /* a repetition, which changes nothing */
+    else if (rc == LEAT_OK)
+        rc = verdict_obey(promoting);
     if (rc == LEAT_OK)
         rc = standby_end_following(directory, FOLLOWER_NS);
     free(promoting->cut);
@@ -101,13 +136,17 @@ static int promote(struct promoting *promoting, const char *path)
     if (rc == LEAT_OK)
         rc = standby_pin(directory);
     if (rc == LEAT_OK)
-        rc = standby_load(directory, &promoting->cut);
-    if (rc == LEAT_OK)
         rc = promoting->drill ? drill(promoting) : take_over(promoting);
-    if (rc == LEAT_OK)
-        standby_state_read(directory, &promoting->state);
     standby_close(directory);
     return rc;
+}
+
+static void shortened_tell(void *context, const struct standby_log *log, uint64_t next_offset)
+{
+    cli_warn(context,
+             "log '%s' is damaged, so this host lacks its records from offset %" PRIu64
+             " on. The cut has them up to %" PRIu64,
+             log->row.name, next_offset, log->end_offset);
 }
 
 static void print_json(const struct promoting *promoting)
@@ -123,8 +162,9 @@ static void print_json(const struct promoting *promoting)
     cli_add_number(root, "cut_time_ns", promoting->cut->time_ns);
     cli_add_number(root, "logs", promoting->cut->log_count);
     cJSON *lost = cJSON_AddArrayToObject(root, "lost");
-    for (uint32_t i = 0; i < promoting->old.count; i++)
-        cJSON_AddItemToArray(lost, cJSON_CreateNumber(promoting->old.ids[i]));
+    for (uint32_t i = 0; i < promoting->order.old.count; i++)
+        cJSON_AddItemToArray(lost, cJSON_CreateNumber(promoting->order.old.ids[i]));
+    standby_faults_put(root, &promoting->verdict);
     cli_put_json(root);
 }
 
@@ -134,14 +174,15 @@ static void print_text(const struct promoting *promoting)
     char date[32];
     printf("%s has %" PRIu32 " logs as of %s.\n", config->data_dir, promoting->cut->log_count,
            cli_date_text(promoting->cut->time_ns, date));
+    standby_faults_print(&promoting->verdict, STANDBY_FAULT_TRUST);
     if (config->node_count > 1)
         printf("Promote the other hosts too. Make a report on each, and copy all to all:\n"
                "  leat recover --config %s --report node%" PRIu32 ".report\n",
                config->path, config->node_id);
     printf("Store the plan, and start %s:\n  leat recover --config %s --lost ",
            config->node_count > 1 ? "the nodes" : "the node", config->path);
-    for (uint32_t i = 0; i < promoting->old.count; i++)
-        printf("%s%" PRIu32, i ? "," : "", promoting->old.ids[i]);
+    for (uint32_t i = 0; i < promoting->order.old.count; i++)
+        printf("%s%" PRIu32, i ? "," : "", promoting->order.old.ids[i]);
     puts(config->node_count > 1 ? " node*.report" : "");
     if (promoting->drill)
         printf("After the drill, stop the node and delete %s and %s.\n", promoting->drill,
@@ -160,6 +201,7 @@ int cli_standby_promote(int count, char **arguments)
         {"drill", CLI_TEXT, &promoting.drill, NULL},
         {"from", CLI_TEXT, &promoting.from, NULL},
         {"dir", CLI_TEXT, &path, NULL},
+        {"accept-damage", CLI_FLAG, &promoting.order.accepts_damage, NULL},
     };
     int exit_code =
         cli_read(&common, options, sizeof(options) / sizeof(options[0]), count, arguments);
@@ -177,6 +219,9 @@ int cli_standby_promote(int count, char **arguments)
     if (leat_config_read(common.config, &promoting.config, error, STANDBY_ERROR_BYTES) != LEAT_OK)
         return cli_fail(CLI_USAGE, LEAT_ECONFIG, "%s", error);
     standby_default_path(promoting.config.data_dir, usual);
+    promoting.order.is_drill = promoting.drill != NULL;
+    promoting.order.shortened = shortened_tell;
+    promoting.order.context = &common;
     int rc = promote(&promoting, path ? path : usual);
     if (rc != LEAT_OK)
         exit_code = cli_fail(rc == LEAT_ECORRUPT ? CLI_DAMAGE : CLI_FAILED, rc, "%s", error);
@@ -184,11 +229,13 @@ int cli_standby_promote(int count, char **arguments)
         print_json(&promoting);
     else
         print_text(&promoting);
-    if (promoting.state.damage[0]) /* in a disaster, the rest is better than nothing */
-        cli_warn(&common, "the node needs a peer to repair what the follower has found: %s",
-                 promoting.state.damage);
+    if (rc == LEAT_OK && promoting.verdict.faults[STANDBY_FAULT_DAMAGE].error != LEAT_OK)
+        cli_warn(&common, "%s: the node needs a peer to repair that", promoting.facts.damage.text);
     if (main_is_off &&
-        !leat_audit_command(&promoting.config, "standby promote", "--main-is-off", exit_code))
+        !leat_audit_command(&promoting.config, "standby promote",
+                            promoting.order.accepts_damage ? "--main-is-off --accept-damage"
+                                                           : "--main-is-off",
+                            exit_code))
         cli_warn(&common, "log.audit: cannot write to %s", promoting.config.audit_file);
     free(promoting.cut);
     return exit_code;

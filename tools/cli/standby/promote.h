@@ -16,14 +16,21 @@
 #include "node/promote.h"
 #include "standby/directory.h"
 
-/* SB13: could the node of `config` be promoted from this cut? Changes nothing. Call standby_pin()
- * before the cut is loaded. What a round has written behind the cut counts as free space. */
+/* Could the node of `config` run this cut? It reads only log 0, and changes nothing. */
 int promote_check(const struct leat_config *config, struct standby_directory *directory,
                   const struct standby_cut *cut);
 
+struct promote_order {
+    bool is_drill;
+    bool accepts_damage; /* a log whose last segment is damaged then ends before the damage */
+    void (*shortened)(void *context, const struct standby_log *log, uint64_t next_offset);
+    void *context;
+    struct leat_old_nodes old; /* the result */
+};
+
 /* Makes the node's data directory. */
 int promote_write(const struct leat_config *config, struct standby_directory *directory,
-                  const struct standby_cut *cut, bool is_drill, struct leat_old_nodes *ret_old);
+                  const struct standby_cut *cut, struct promote_order *order);
 
 /* SB10. Succeeds if every server of a list, as --from takes it, was called in vain. LEAT_EINUSE:
  * one accepts a connection. */

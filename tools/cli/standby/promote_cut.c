@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #include "standby/promote.h"
-#include "standby/sweep.h"
 
 #define LOG_PATH_BYTES (STANDBY_PATH_BYTES + STANDBY_NAME_BYTES)
 
@@ -36,7 +35,8 @@ static int describe(struct standby_directory *directory, const struct standby_cu
                                                        .log_id = log->row.log_id,
                                                        .end_crc = log->crc,
                                                        .start_pos = log->start_pos,
-                                                       .end_pos = log->end_pos};
+                                                       .end_pos = log->end_pos,
+                                                       .segment_bytes = log->row.segment_bytes};
     }
     described->adoption.logs = described->logs;
     described->adoption.log_count = cut->log_count;
@@ -53,9 +53,7 @@ static void described_free(struct described *described)
 int promote_check(const struct leat_config *config, struct standby_directory *directory,
                   const struct standby_cut *cut)
 {
-    struct standby_sweep sweep = {directory, cut, .only_counts = true};
-    (void)standby_sweep_others(&sweep, NULL);
-    struct described described = {.adoption.spare_bytes = sweep.bytes};
+    struct described described = {0};
     int rc = describe(directory, cut, &described);
     if (rc == LEAT_OK)
         rc = leat_node_check_promotion(config, &described.adoption, directory->error,
@@ -64,13 +62,36 @@ int promote_check(const struct leat_config *config, struct standby_directory *di
     return rc;
 }
 
-int promote_write(const struct leat_config *config, struct standby_directory *directory,
-                  const struct standby_cut *cut, bool is_drill, struct leat_old_nodes *ret_old)
+/* A log of which nothing is left is left out. The recovery takes it from another host, or starts it
+ * empty. No node runs without logs 0 and 1, and a shorter log 0 would undo revocations. */
+static int logs_shorten(struct standby_directory *directory, const struct standby_cut *cut,
+                        const struct promote_order *order, struct described *described)
 {
-    struct described described = {.adoption.is_drill = is_drill};
+    described->adoption.log_count = 1;
+    for (uint32_t i = 1; i < cut->log_count; i++) {
+        struct leat_adopted_log log = described->logs[i];
+        uint64_t next_offset = 0;
+        int rc =
+            leat_adopted_shorten(&log, &next_offset, directory->error, sizeof(directory->error));
+        if (rc != LEAT_OK && (rc != LEAT_ECORRUPT || log.log_id == 1))
+            return rc;
+        if (rc == LEAT_OK)
+            described->logs[described->adoption.log_count++] = log;
+        if (rc != LEAT_OK || log.end_pos < cut->logs[i].end_pos)
+            order->shortened(order->context, &cut->logs[i], next_offset);
+    }
+    return LEAT_OK;
+}
+
+int promote_write(const struct leat_config *config, struct standby_directory *directory,
+                  const struct standby_cut *cut, struct promote_order *order)
+{
+    struct described described = {.adoption.is_drill = order->is_drill};
     int rc = describe(directory, cut, &described);
+    if (rc == LEAT_OK && order->accepts_damage)
+        rc = logs_shorten(directory, cut, order, &described);
     if (rc == LEAT_OK)
-        rc = leat_node_promote(config, &described.adoption, ret_old, directory->error,
+        rc = leat_node_promote(config, &described.adoption, &order->old, directory->error,
                                sizeof(directory->error));
     described_free(&described);
     return rc;

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "standby/damage.h"
 #include "standby/server.h"
 
 #define NEWER_NS STANDBY_SECOND_NS /* for which a TAKE waits */
@@ -75,6 +76,18 @@ static int directory_open(struct standby_session *session)
     return LEAT_OK;
 }
 
+/* SB18. Only a walk fails with these errors. */
+static void directory_close(struct standby_session *session, int rc)
+{
+    const struct directory_session *own = session->source;
+    const struct standby_walk *walk = &session->walk;
+    if (rc == LEAT_ECORRUPT || rc == LEAT_EIO)
+        (void)standby_damage_note(
+            &own->directory,
+            (struct standby_segment){walk->range.log_id,
+                                     leat_segment_base(&walk->shape, walk->range.chain.position)});
+}
+
 static void directory_end(struct standby_session *session)
 {
     struct directory_session *own = session->source;
@@ -89,5 +102,6 @@ const struct standby_source standby_directory_source = {
     .take = directory_take,
     .prepare = directory_prepare,
     .open = directory_open,
+    .close = directory_close,
     .end = directory_end,
 };

@@ -40,7 +40,7 @@ void standby_state_read(const struct standby_directory *directory, struct standb
         close(file);
     if (!is_whole)
         *ret_state = (struct standby_state){0};
-    ret_state->delay[STANDBY_ERROR_BYTES - 1] = ret_state->damage[STANDBY_ERROR_BYTES - 1] = 0;
+    ret_state->delay[STANDBY_ERROR_BYTES - 1] = ret_state->unrepaired[STANDBY_ERROR_BYTES - 1] = 0;
 }
 
 bool standby_is_locked(const struct standby_directory *directory)

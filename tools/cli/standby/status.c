@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat standby status: shows the stored cut, and fails unless it could be promoted (SB13). It reads
- * only the directory. One thread. Tests: tests/system/standby/.
+ * leat standby status: shows the stored cut and the verdict (SB13). It asks no other process. One
+ * thread. Tests: tests/system/standby/.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -10,10 +10,9 @@
 
 #include "base/compare.h"
 #include "standby/commands.h"
+#include "standby/facts.h"
 #include "standby/link.h"
 #include "standby/options.h"
-#include "standby/promote.h"
-#include "standby/state.h"
 
 #define LOOK_NS (20 * STANDBY_MS_NS)
 
@@ -21,7 +20,17 @@ static const char help[] =
     "usage: leat standby status --config FILE [--dir DIR] [--wait [--timeout TIME]] [--json]\n"
     "\n"
     "Shows the stored cut, its age, each log's next offset, and what delays a newer cut. It fails\n"
-    "unless this host could be promoted from that cut. An old cut is no failure.\n"
+    "unless this host is ready to take over, and names each fault:\n"
+    "\n"
+    "  no-cut   no cut is stored, or it cannot be read\n"
+    "  host     a node with this configuration could not run the cut\n"
+    "  room     the disk lacks the space for a promotion\n"
+    "  damage   a segment is damaged; the follower then fetches it again (exit code 5)\n"
+    "  trust    this host and the one that it follows do not accept each other\n"
+    "  stopped  no follower runs\n"
+    "  old      the cut is older than 10 s and the follower's --interval\n"
+    "\n"
+    "The last three do not prevent a promotion.\n"
     "\n"
     "  --config FILE           the leat.yaml of leat standby follow\n" STANDBY_DIR_HELP
     "  --wait                  first wait for two cuts with equal ends, both taken after this\n"
@@ -37,9 +46,9 @@ static const char help[] =
 struct status {
     struct standby_directory directory;
     struct standby_cut *cut; /* NULL: none */
-    struct standby_state state;
-    bool is_following, is_promoted;
-    int error; /* why it could not be promoted; the line is in `directory` */
+    struct standby_facts facts;
+    struct standby_verdict verdict;
+    uint64_t unread_bytes;
 };
 
 /* ---- --wait ---- */
@@ -60,18 +69,18 @@ static int wait_fail(const struct cli_common *common, struct status *status, con
 {
     if (cli_interrupted)
         return CLI_INTERRUPTED;
-    standby_state_read(&status->directory, &status->state);
+    standby_state_read(&status->directory, &status->facts.state);
     bool is_following = standby_is_locked(&status->directory);
-    if (is_following && busy[0] && !status->state.delay[0])
+    if (is_following && busy[0] && !status->facts.state.delay[0])
         return cli_fail(CLI_UNKNOWN, LEAT_EDEADLINE,
                         "%s: log '%s' still changes: stop the programs that change it, and the "
                         "gateways and services",
                         common->name, busy);
     return cli_fail(CLI_UNKNOWN, LEAT_EDEADLINE, "%s: no two new cuts came in time: %s",
                     common->name,
-                    !is_following            ? "no follower runs"
-                    : status->state.delay[0] ? status->state.delay
-                                             : "raise --timeout");
+                    !is_following                  ? "no follower runs"
+                    : status->facts.state.delay[0] ? status->facts.state.delay
+                                                   : "raise --timeout");
 }
 
 static int cuts_await(const struct cli_common *common, struct status *status)
@@ -111,31 +120,6 @@ static int cuts_await(const struct cli_common *common, struct status *status)
 
 /* ---- the result ---- */
 
-static void status_read(const struct leat_config *config, struct status *status)
-{
-    struct standby_directory *directory = &status->directory;
-    char origin[LEAT_PATH_BYTES];
-    standby_state_read(directory, &status->state);
-    status->is_promoted = standby_is_promoted(directory);
-    status->is_following = !status->is_promoted && standby_is_locked(directory);
-    int rc = standby_pin(directory);
-    if (rc == LEAT_OK)
-        rc = standby_load(directory, &status->cut);
-    if (rc == LEAT_OK && status->state.damage[0])
-        rc = standby_fail(directory->error, LEAT_ECORRUPT, "%s", status->state.damage);
-    status->error = rc == LEAT_OK ? promote_check(config, directory, status->cut) : rc;
-    if (status->error == LEAT_EEXISTS && status->is_promoted && leat_node_origin(config, origin))
-        (void)standby_fail(directory->error, LEAT_EEXISTS, "it was promoted already, into %s",
-                           config->data_dir);
-    standby_unpin(directory);
-}
-
-static uint64_t cut_age_ns(const struct status *status)
-{
-    uint64_t taken_ns = standby_taken_ns(&status->directory, status->cut);
-    return larger(leat_now_ns(CLOCK_REALTIME), taken_ns) - taken_ns;
-}
-
 static void cut_put(cJSON *root, const struct status *status)
 {
     const struct standby_cut *cut = status->cut;
@@ -143,7 +127,8 @@ static void cut_put(cJSON *root, const struct status *status)
     cJSON *object = cJSON_AddObjectToObject(root, "cut");
     (void)snprintf(history, sizeof(history), "%016" PRIx64, cut->history);
     cli_add_number(object, "time_ns", cut->time_ns);
-    cli_add_number(object, "age_ns", cut_age_ns(status));
+    cli_add_number(object, "age_ns", status->verdict.age_ns);
+    cli_add_number(object, "unread_bytes", status->unread_bytes);
     cJSON_AddStringToObject(object, "history", history);
     cli_add_number(object, "feature_level", cut->feature_level);
     cJSON_AddStringToObject(object, "from", cut->from);
@@ -164,21 +149,24 @@ static void cut_put(cJSON *root, const struct status *status)
 
 static void status_put(const struct status *status)
 {
+    const struct standby_finding *fault = standby_verdict_fault(&status->verdict);
     cJSON *root = cJSON_CreateObject();
     cJSON_AddStringToObject(root, "directory", status->directory.path);
-    cJSON_AddBoolToObject(root, "following", status->is_following);
-    cJSON_AddBoolToObject(root, "promoted", status->is_promoted);
-    cJSON_AddBoolToObject(root, "promotable", status->error == LEAT_OK);
-    cli_add_number(root, "rounds", status->state.rounds);
-    cli_add_number(root, "failures", status->state.failures);
-    cli_add_number(root, "received_bytes", status->state.received_bytes);
-    cJSON_AddStringToObject(root, "delay", status->state.delay);
+    cJSON_AddBoolToObject(root, "following", status->facts.is_following);
+    cJSON_AddBoolToObject(root, "promoted", status->facts.is_promoted);
+    cJSON_AddBoolToObject(root, "promotable", status->verdict.is_promotable);
+    cJSON_AddBoolToObject(root, "ready", status->verdict.is_ready);
+    standby_faults_put(root, &status->verdict);
+    cli_add_number(root, "rounds", status->facts.state.rounds);
+    cli_add_number(root, "failures", status->facts.state.failures);
+    cli_add_number(root, "received_bytes", status->facts.state.received_bytes);
+    cJSON_AddStringToObject(root, "delay", status->facts.state.delay);
     if (status->cut)
         cut_put(root, status);
     else
         cJSON_AddNullToObject(root, "cut");
-    if (status->error != LEAT_OK)
-        cli_add_failure(root, status->error, status->directory.error);
+    if (fault)
+        cli_add_failure(root, fault->error, fault->text);
     cli_put_json(root);
 }
 
@@ -186,20 +174,27 @@ static void status_print(const struct status *status)
 {
     const struct standby_cut *cut = status->cut;
     char date[32], about[32];
-    printf("follower  %s\n", status->is_promoted    ? "ended by a promotion"
-                             : status->is_following ? "running"
-                                                    : "not running");
-    printf("rounds    %" PRIu64 " stored, %" PRIu64 " failed\n", status->state.rounds,
-           status->state.failures);
-    if (status->state.delay[0]) {
+    printf("verdict   %s\n", status->verdict.is_ready        ? "ready to take over"
+                             : status->verdict.is_promotable ? "not ready, but it can be promoted"
+                                                             : "it cannot be promoted");
+    standby_faults_print(&status->verdict, 0);
+    printf("follower  %s\n", status->facts.is_promoted    ? "ended by a promotion"
+                             : status->facts.is_following ? "running"
+                                                          : "not running");
+    printf("rounds    %" PRIu64 " stored, %" PRIu64 " failed\n", status->facts.state.rounds,
+           status->facts.state.failures);
+    if (status->facts.state.delay[0]) {
         (void)fputs("delay     ", stdout);
-        cli_put_text(status->state.delay);
+        cli_put_text(status->facts.state.delay);
         (void)putchar('\n');
     }
     if (!cut)
         return;
+    if (status->unread_bytes > 0)
+        printf("unread    %s, which only the follower's scrub verifies\n",
+               cli_about_bytes(status->unread_bytes, about));
     printf("cut       %s, %s old\n\n%6s  %14s  %10s  NAME\n", cli_date_text(cut->time_ns, date),
-           cli_about_ns(cut_age_ns(status), about), "LOG", "NEXT OFFSET", "SIZE");
+           cli_about_ns(status->verdict.age_ns, about), "LOG", "NEXT OFFSET", "SIZE");
     for (const struct standby_log *log = cut->logs; log < cut->logs + cut->log_count; log++) {
         printf("%6u  %14" PRIu64 "  %10s  ", log->row.log_id, log->end_offset,
                cli_about_bytes(log->end_pos - log->start_pos, about));
@@ -211,17 +206,27 @@ static void status_print(const struct status *status)
 static int status_show(const struct cli_common *common, const struct leat_config *config,
                        struct status *status)
 {
-    status_read(config, status);
+    int rc = standby_pin(&status->directory);
+    if (rc != LEAT_OK)
+        return standby_command_fail(common, rc, status->directory.error);
+    status->cut =
+        standby_facts_gather(config, &status->directory, &status->facts, &status->unread_bytes);
+    standby_unpin(&status->directory);
+    standby_judge(&status->facts, &status->verdict);
     if (common->json)
         status_put(status);
     else
         status_print(status);
     free(status->cut);
     (void)fflush(stdout);
-    if (status->error == LEAT_OK)
+    const struct standby_finding *fault = standby_verdict_fault(&status->verdict);
+    if (!fault)
         return CLI_OK;
-    return cli_say(status->error == LEAT_ECORRUPT ? CLI_DAMAGE : CLI_FAILED,
-                   "%s: this host cannot be promoted: %s", common->name, status->directory.error);
+    return cli_say(fault->error == LEAT_ECORRUPT ? CLI_DAMAGE : CLI_FAILED, "%s: this host %s: %s",
+                   common->name,
+                   status->verdict.is_promotable ? "can be promoted, but is not ready"
+                                                 : "cannot be promoted",
+                   fault->text);
 }
 
 int cli_standby_status(int count, char **arguments)

@@ -14,15 +14,6 @@
 
 #include "base/compare.h"
 
-static DIR *list_open(const struct standby_sweep *sweep, const char *name)
-{
-    int folder = openat(sweep->directory->descriptor, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *list = folder >= 0 ? fdopendir(folder) : NULL;
-    if (folder >= 0 && !list)
-        close(folder);
-    return list;
-}
-
 /* Keeps the file's first bytes. Not every file system can free the rest. */
 static bool segment_free(struct standby_sweep *sweep, const char *name, uint64_t kept_bytes)
 {
@@ -52,7 +43,7 @@ bool standby_sweep_log(struct standby_sweep *sweep, uint32_t log_id, uint64_t st
     char name[STANDBY_NAME_BYTES];
     const struct standby_log *stored =
         sweep->stored ? standby_cut_log(sweep->stored, log_id) : NULL;
-    DIR *list = list_open(sweep, standby_log_name(log_id, name));
+    DIR *list = standby_list(sweep->directory, standby_log_name(log_id, name));
     if (!list)
         return errno == ENOENT || errno == ENOTDIR;
     bool is_done = true;
@@ -76,11 +67,13 @@ bool standby_sweep_log(struct standby_sweep *sweep, uint32_t log_id, uint64_t st
 bool standby_sweep_others(struct standby_sweep *sweep, const struct standby_cut *target)
 {
     char name[STANDBY_NAME_BYTES];
-    DIR *list = list_open(sweep, ".");
+    DIR *list = standby_list(sweep->directory, ".");
     if (!list)
         return false;
     bool is_done = true;
     for (const struct dirent *entry; (entry = readdir(list));) {
+        if (strcmp(entry->d_name, STANDBY_REPAIR_FILE) == 0) /* of an interrupted repair */
+            is_done &= segment_free(sweep, STANDBY_REPAIR_FILE, 0);
         if (strncmp(entry->d_name, "log-", 4) != 0)
             continue;
         uint32_t log_id = (uint32_t)strtoul(entry->d_name + 4, NULL, 10);

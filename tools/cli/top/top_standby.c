@@ -13,7 +13,6 @@
 
 #define ANSWER_NS    (CLI_SECOND_NS * 3 / 4) /* well below the time in which a view gives up */
 #define ANSWER_BYTES 16384u
-#define OLD_SECONDS  10 /* as in standby-alerts.yml */
 #define FIGURE_MAX   1e18
 
 static bool is_ready(int descriptor, short events, uint64_t deadline_ns)
@@ -65,11 +64,12 @@ void top_standby_add(cJSON *snapshot, const struct sockaddr_storage *address)
     metrics_get(address, text);
     double seconds = metric_of(text, "cut_age_seconds");
     double bytes = metric_of(text, "stored_bytes");
-    const char *state = seconds < 0 || bytes < 0          ? "down"
-                        : metric_of(text, "has_cut") != 1 ? "empty"
-                        : metric_of(text, "damaged") != 0 ? "damaged"
-                        : seconds > OLD_SECONDS           ? "behind"
-                                                          : "ok";
+    const char *state = seconds < 0 || bytes < 0                       ? "down"
+                        : metric_of(text, "has_cut") != 1              ? "empty"
+                        : metric_of(text, "damaged") != 0              ? "damaged"
+                        : metric_of(text, "fault{fault=\"old\"}") == 1 ? "behind"
+                        : metric_of(text, "ready") != 1                ? "unfit"
+                                                                       : "ok";
     cJSON *row = cJSON_AddObjectToObject(snapshot, "standby");
     cJSON_AddStringToObject(row, "state", state);
     if (strcmp(state, "empty") == 0) {
@@ -80,7 +80,10 @@ void top_standby_add(cJSON *snapshot, const struct sockaddr_storage *address)
         cli_add_number(row, "stored_bytes", (uint64_t)bytes);
         (void)snprintf(line, sizeof(line), "the cut is %s old, and has %s%s",
                        cli_about_ns(age_ns, age), cli_about_bytes((uint64_t)bytes, size),
-                       strcmp(state, "damaged") == 0 ? ", but is damaged" : "");
+                       strcmp(state, "damaged") == 0 ? ", but is damaged"
+                       : strcmp(state, "unfit") == 0
+                           ? ", but that host is not ready: run leat standby status there"
+                           : "");
     }
     cJSON_AddStringToObject(row, "text", line);
     if (strcmp(state, "ok") == 0)

@@ -54,6 +54,7 @@ leat_switch_timeout: 1m  # how long switch.yml waits for the standby to have eve
 # Give these with -e, and keep them out of the inventory.
 leat_end_drill: false  # drill.yml ends the drill
 leat_main_is_off: false  # for promote.yml: every node of the main site is off, and stays off
+leat_accept_loss: false  # for promote.yml: go on although every host has damage
 leat_main_servers: ""  # for promote.yml: IP:PORT,... of the main site's servers, if their names no longer resolve
 leat_wipe: ""  # for failback.yml: the hosts whose old nodes it may delete, such as db1,db2,db3
 

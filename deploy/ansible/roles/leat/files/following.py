@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Succeeds when a standby host reaches all that it follows, has stored a new cut, and could be promoted from it.
+"""Succeeds when a standby host reaches all that it follows, has stored a new cut, and is ready to take over.
 
 Usage: following.py SECONDS HOST:PORT,...
 """
@@ -35,7 +35,7 @@ def lacking(cuts: set[int]) -> str:
     cuts.add(status["cut"]["time_ns"] if status["cut"] else 0)
     if len(cuts) < 2:
         return f"no new cut is stored: {status['delay']}. If the first copy needs more time, run the playbook again"
-    return "" if status["promotable"] else f"the host cannot be promoted: {status['text']}"
+    return f"the host is not ready to take over: {status['text']}" if "text" in status else ""
 
 
 def main() -> None:

@@ -3,11 +3,13 @@
 - name: Promote and recover, unless a node has started
   when: leat_standby_states | selectattr('has_recovered') | list | length == 0
   block:
+    # promotable.yml has accepted any damage. Release 0.6.0 has neither `faults` nor that option.
     - name: Promote the host
       ansible.builtin.command:
         cmd: >-
           {{ leat_as_user }} standby promote --config /etc/leat/leat.yaml --main-is-off --json
           {{ '--from ' ~ leat_main_servers | quote if leat_main_servers else '' }}
+          {{ '--accept-damage' if leat_promotable.rc == 5 and '"faults"' in leat_promotable.stdout else '' }}
         chdir: /
       register: leat_promoted
       changed_when: not leat_host.is_promoted

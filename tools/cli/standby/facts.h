@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Gathers the facts of verdict.h from a standby's directory and its host. It changes nothing, but
+ * notes the damage that it finds (damage.h). One thread for each struct standby_directory.
+ */
+#ifndef LEAT_TOOLS_STANDBY_FACTS_H
+#define LEAT_TOOLS_STANDBY_FACTS_H
+
+#include "standby/verdict.h"
+
+/* Of sealed segments. Beyond that, a command relies on the follower's scrub, so that a promotion's
+ * time does not grow with the logs. */
+#define STANDBY_VERIFY_BYTES (UINT64_C(256) << 20)
+
+/* All facts, for a command. Call standby_pin() first. The caller frees the cut. NULL: there is
+ * none. *ret_unread_bytes is how much of it was not verified. */
+struct standby_cut *standby_facts_gather(const struct leat_config *config,
+                                         struct standby_directory *directory,
+                                         struct standby_facts *ret_facts,
+                                         uint64_t *ret_unread_bytes);
+
+/* Only `host`, `room` and has_damaged_catalogue. The follower knows the rest. */
+void standby_facts_of_host(const struct leat_config *config, struct standby_directory *directory,
+                           const struct standby_cut *cut, struct standby_facts *facts);
+
+#endif
