@@ -23,7 +23,8 @@
 #define SETTINGS_MAX        32u /* of one frame */
 #define OFFENCES_MAX        1000u
 #define OFFENCES_PER_SECOND 300u
-#define LARGE_HEAD_COST     100u /* in offences */
+#define LARGE_HEAD_COST     100u  /* in offences */
+#define MOVING_BYTES        1024u /* less input at a time is a trickle */
 
 static nghttp2_session_callbacks *callbacks;
 static nghttp2_option *options;
@@ -159,6 +160,8 @@ static int on_data(nghttp2_session *http, uint8_t flags, int32_t id, const uint8
         return 0;
     }
     client->input_bytes += length;
+    if (length >= MOVING_BYTES)
+        client->moved_ms = now_ms();
     return 0;
 }
 

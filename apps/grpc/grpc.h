@@ -62,6 +62,7 @@ struct client {
     size_t withheld_bytes; /* of the connection's window, until a login is checked */
     size_t granted_bytes;  /* of all streams */
     struct streams awaiting_window;
+    uint64_t moved_ms; /* when much input last came, or a stream gave its window to the others */
     unsigned offences;
     bool is_due, is_dismissed, is_wide;
 
@@ -170,6 +171,7 @@ struct target {
     bool is_open, is_due, is_readable;
     unsigned users;
     uint64_t used_ms, step_ns;
+    uint64_t answered_ms; /* its last query */
     /* Streams that wait for the open, and for room: without progress, and after some. */
     struct streams awaiting_open, starved, blocked;
     uv_poll_t watcher;
@@ -229,6 +231,11 @@ static inline size_t stream_unsent_bytes(const struct stream *stream)
 static inline bool stream_has_sessions(const struct stream *stream)
 {
     return stream->head.method == METHOD_SESSION || stream->head.method == METHOD_SESSIONS;
+}
+
+static inline bool stream_is_unary(const struct stream *stream)
+{
+    return stream->head.method == METHOD_CALL || stream->head.method == METHOD_QUERY;
 }
 
 /* ---- stream.c ---- */

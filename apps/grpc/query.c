@@ -79,6 +79,7 @@ static uint64_t target_step(struct target *target)
         struct stream *stream = queries->asked.first;
         LEAT_ASSERT(target->shares[answer.id % SHARES].waiting > 0);
         target->shares[answer.id % SHARES].waiting--;
+        target->answered_ms = now_ms();
         if (stream && stream->query_id == answer.id) /* else its stream has ended */
             answer_send(stream, &answer);
     }
@@ -88,11 +89,23 @@ static uint64_t target_step(struct target *target)
     return target->error == LEAT_OK && asker_may_sleep(queries->asker) ? NEVER : 0;
 }
 
+static bool has_room(const struct stream *stream)
+{
+    const struct queries *queries = stream->target->handle;
+    uint32_t place = login_share(stream->client, &stream->identity);
+    return stream->target->shares[place].waiting < USER_QUERIES && asker_has_room(queries->asker);
+}
+
 void query_serve(struct stream *stream)
 {
     static const struct target_kind kinds[] = {
         {.open = target_open, .close = target_release, .step = target_step},
         {.open = target_open_impatient, .close = target_release, .step = target_step}};
+    /* Each step wakes all that wait for room, and unpacking would copy each one's query. */
+    if (stream->target && stream->target->is_open && !has_room(stream)) {
+        stream_park(stream, &stream->target->starved);
+        return;
+    }
     const Leat__V1__QueryRequest *request =
         stream_peek(stream, &leat__v1__query_request__descriptor);
     if (!request || !target_find(stream, &kinds[request->prefers_refusal != 0], request->service))
@@ -101,7 +114,7 @@ void query_serve(struct stream *stream)
     uint32_t place = login_share(stream->client, &stream->identity);
     struct share *share = &stream->target->shares[place];
     uint64_t id = (queries->count + 1) * SHARES + place;
-    int rc = share->waiting == USER_QUERIES
+    int rc = !has_room(stream)
                  ? LEAT_EAGAIN
                  : asker_send(queries->asker, id, gateway_identity_uid(&stream->identity),
                               (struct span){request->data.data, request->data.len});

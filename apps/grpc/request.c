@@ -16,8 +16,25 @@ static bool needs_login(const struct stream *stream)
     return needs_cluster(stream) && stream->head.method != METHOD_SESSIONS;
 }
 
+/* SQ6: flow control uses up none of a unary request's patience. One with a deadline of its own
+ * waits for room until then. Another waits while the requests before it move. */
+static void patience_renew(struct stream *stream)
+{
+    const struct target *target = stream->target;
+    if (!stream_is_unary(stream) || !stream->is_admitted || stream->has_appended)
+        return;
+    bool is_arriving = stream->message_bytes == 0 && !stream->ignores_input;
+    bool awaits_room = is_arriving || (target && stream->queue == &target->starved);
+    uint64_t moved_ms = awaits_room && stream->head.has_timeout ? now_ms()
+                        : is_arriving                           ? stream->client->moved_ms
+                        : target                                ? target->answered_ms
+                                                                : 0;
+    stream->patience_ms = greater(stream->patience_ms, moved_ms + grpc.timeout_ms);
+}
+
 static bool deadline_holds(struct stream *stream)
 {
+    patience_renew(stream);
     if (now_ms() >= stream->deadline_ms)
         stream_fail(stream, STATUS_DEADLINE_EXCEEDED, LEAT_EDEADLINE, "grpc-timeout has passed");
     else if (now_ms() >= stream->patience_ms && !stream->queue && !stream->has_appended)
@@ -72,14 +89,17 @@ static bool is_silent(const struct stream *stream)
 
 /* Resets an ended stream that its client keeps open. Some clients drop their unread responses at a
  * reset, so it comes only after the timeout, or when the client waits for a window to send more.
- * A client that must resume elsewhere cannot wait until it has read its output. */
+ * A client that must resume elsewhere cannot wait until it has read its output. An answer stays
+ * until the request's own deadline. */
 static void ended_stream_tick(struct stream *stream, bool is_stalled)
 {
     nghttp2_session *http = stream->client->http;
     bool has_status = nghttp2_session_get_stream_local_close(http, stream->id) == 1;
     bool is_blocked = nghttp2_session_get_stream_local_window_size(http, stream->id) == 0;
     bool must_resume = stream->status == STATUS_ABORTED && !has_status && stream_is_stuck(stream);
-    is_stalled &= has_status || is_silent(stream);
+    bool may_be_read =
+        stream_is_unary(stream) && stream->head.has_timeout && now_ms() < stream->deadline_ms;
+    is_stalled &= has_status || (is_silent(stream) && !may_be_read);
     if (!is_stalled && !must_resume && !(has_status && is_blocked))
         return;
     stream->moved_ms = now_ms();

@@ -73,8 +73,10 @@ static void grant_set(struct stream *stream, size_t bytes)
     client->granted_bytes = client->granted_bytes - stream->granted_bytes + bytes;
     stream->granted_bytes = bytes;
     LEAT_ASSERT(client->granted_bytes <= GRANTED_BYTES_MAX);
-    if (is_lower)
-        streams_wake(&client->awaiting_window);
+    if (!is_lower)
+        return;
+    client->moved_ms = now_ms();
+    streams_wake(&client->awaiting_window);
 }
 
 bool stream_invite(struct stream *stream, size_t needed_bytes)

@@ -151,6 +151,11 @@ void asker_close(struct asker *asker)
     free(asker);
 }
 
+bool asker_has_room(const struct asker *asker)
+{
+    return asker->error != LEAT_OK || queue_bytes(&asker->link.sending) <= SENDING_BYTES;
+}
+
 int asker_send(struct asker *asker, uint64_t id, uint32_t user, struct span data)
 {
     if (asker->error != LEAT_OK)
@@ -159,7 +164,7 @@ int asker_send(struct asker *asker, uint64_t id, uint32_t user, struct span data
         return LEAT_ETOOBIG;
     if (asker->is_refusing)
         return LEAT_ENOPROCESS;
-    if (queue_bytes(&asker->link.sending) > SENDING_BYTES)
+    if (!asker_has_room(asker))
         return LEAT_EAGAIN;
     struct waiting_query *query = queue_add(&asker->waiting, sizeof(*query));
     if (!query)

@@ -45,6 +45,8 @@ void asker_close(struct asker *asker); /* NULL is fine */
  * otherwise this program's uid (SN1). Errors, after which no answer comes: EAGAIN (over 1 MiB waits
  * to be sent), ETOOBIG (above LEAT_OUTPUT_BYTES), ENOMEM, and asker_error. */
 int asker_send(struct asker *asker, uint64_t id, uint32_t user, struct span data);
+/* False: asker_send would give EAGAIN. */
+bool asker_has_room(const struct asker *asker);
 /* Passes the queries on, and wakes the process if it sleeps. */
 void asker_flush(struct asker *asker);
 /* asker_flush, and fetches answers. Only `has_rung` makes it notice the process's death. */

@@ -12,6 +12,7 @@
 #define UNSENT_BYTES   (256u << 10) /* at which further frames wait in their streams */
 #define WINDOW_BYTES   (8 << 20)
 #define TLS_ALERT_BYTE 21
+#define TIMEOUT_MS_MAX 99999999u /* gRPC allows eight digits */
 #define CLOSED_AT_ONCE "it has closed the connection at once: is it at its --max-connections"
 
 /* ---- what nghttp2 calls ---- */
@@ -221,15 +222,24 @@ static nghttp2_nv header_of(const char *name, const char *value)
 void http_start(struct uplink *link, struct uplink_stream *stream, const struct http_head *head)
 {
     const nghttp2_data_provider provider = {.read_callback = give_data};
-    const nghttp2_nv headers[] = {header_of(":method", "POST"),
-                                  header_of(":scheme", link->transport.tls ? "https" : "http"),
-                                  header_of(":path", head->path),
-                                  header_of(":authority", link->name->text),
-                                  header_of("content-type", "application/grpc"),
-                                  header_of("te", "trailers"),
-                                  header_of("authorization", head->authorization),
-                                  header_of("leat-token", head->token)};
-    size_t count = sizeof(headers) / sizeof(*headers) - (!head->authorization ? 2 : !head->token);
+    char timeout[sizeof("99999999m")];
+    nghttp2_nv headers[9] = {header_of(":method", "POST"),
+                             header_of(":scheme", link->transport.tls ? "https" : "http"),
+                             header_of(":path", head->path),
+                             header_of(":authority", link->name->text),
+                             header_of("content-type", "application/grpc"),
+                             header_of("te", "trailers")};
+    size_t count = 6;
+    if (head->authorization)
+        headers[count++] = header_of("authorization", head->authorization);
+    if (head->authorization && head->token)
+        headers[count++] = header_of("leat-token", head->token);
+    if (head->timeout_ns != 0) {
+        (void)snprintf(timeout, sizeof(timeout), "%um",
+                       (unsigned)lesser(head->timeout_ns / MILLISECOND + 1, TIMEOUT_MS_MAX));
+        headers[count] = header_of("grpc-timeout", timeout);
+        headers[count++].flags = NGHTTP2_NV_FLAG_NO_INDEX; /* it would push the others out */
+    }
     stream->id = nghttp2_submit_request(link->http, NULL, headers, count, &provider, stream);
     if (stream->id < 0)
         uplink_fail(link, LEAT_ENONODE, nghttp2_strerror(stream->id));

@@ -66,11 +66,13 @@ static void forget_first(struct remote_queries *queries)
     free(query);
 }
 
-/* As its connection is left: a process may have got it, and nobody has told what came of that. */
+/* As its connection is left: a process may have got it, and nobody has told what came of that. It
+ * has not got a query that is partly unsent, and has survived one whose answer has begun. */
 static bool is_lost(const struct remote_query *query)
 {
     const struct uplink_stream *stream = &query->stream;
     return stream->id > 0 && !stream->was_ignored && stream->status != 0 &&
+           queue_bytes(&stream->unsent) == 0 && stream->received.tail_pos == 0 &&
            (stream->error == LEAT_OK || stream->error == LEAT_EDEADLINE);
 }
 
@@ -210,7 +212,7 @@ static bool may_start(const struct remote_queries *queries)
            !queries->first->stream.has_ended;
 }
 
-void remote_queries_send(struct remote_queries *queries)
+void remote_queries_send(struct remote_queries *queries, uint64_t now_ns)
 {
     for (; may_start(queries); queries->started++) {
         Leat__V1__QueryRequest request = LEAT__V1__QUERY_REQUEST__INIT;
@@ -222,7 +224,10 @@ void remote_queries_send(struct remote_queries *queries)
         request.data = (ProtobufCBinaryData){query->length, query->bytes};
         request.prefers_refusal = prefers_refusal(&queries->link, queries->link.failures);
         query->stream.is_unary = true;
+        /* SQ6. Without a timeout, a gateway whose process is stuck makes way for the next one. */
+        uint64_t left_ns = greater(query->deadline_ns, now_ns + 1) - now_ns;
         const struct http_head head = {
+            .timeout_ns = request.prefers_refusal ? 0 : left_ns,
             .path = "/leat.v1.Services/Query",
             .authorization = query->login_bytes > 0 ? (char *)query->bytes + query->length : NULL};
         uplink_start(&queries->link, &query->stream, &head);

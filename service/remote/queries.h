@@ -37,7 +37,7 @@ int remote_queries_add(struct remote_queries *queries, struct span value, const 
                        uint64_t deadline_ns);
 /* Runs the handler, and moves to the next gateway if this one has failed. */
 void remote_queries_receive(struct remote_queries *queries, uint64_t now_ns);
-void remote_queries_send(struct remote_queries *queries);
+void remote_queries_send(struct remote_queries *queries, uint64_t now_ns);
 /* For both of these. It takes the second descriptor's place. */
 void remote_queries_wait(const struct remote_queries *queries, struct system_wait *wait);
 void remote_queries_release(struct remote_queries *queries);

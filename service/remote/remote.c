@@ -273,7 +273,7 @@ void remote_flush(struct remote_link *remote, uint64_t now_ns)
 {
     if (remote->count > 0)
         sessions_send(remote, now_ns);
-    remote_queries_send(&remote->queries);
+    remote_queries_send(&remote->queries, now_ns);
 }
 
 int remote_query(struct remote_link *remote, const struct remote_session *session,

@@ -16,7 +16,7 @@
 static void single_start(struct remote_link *remote, const struct remote_session *session)
 {
     const struct http_head head = {"/leat.v1.Services/Session",
-                                   session_login(session)->authorization, session->token};
+                                   session_login(session)->authorization, session->token, 0};
     uplink_start(&remote->link, &remote->stream, &head);
 }
 

@@ -59,6 +59,7 @@ struct http_head {
     const char *path;
     const char *authorization; /* NULL: no login */
     const char *token;         /* NULL: none */
+    uint64_t timeout_ns;       /* 0: none */
 };
 
 void uplink_init(struct uplink *link, const struct gateways *gateways, uint64_t patience_ns);

@@ -12,7 +12,7 @@ from pathlib import Path
 from remote import (Code, Gateway, Remote, Service, allow, certificate, check, fails, nodes, run_gateway_tests, same,
                     served, until)
 from gateways import free_port, program
-from rig import HOUR_MS, WAIT_MS, Tally, run
+from rig import HOUR_MS, PATIENCE, WAIT_MS, Tally, run
 from many_sessions import each_has_its_own_login
 
 BOM = b"\xef\xbb\xbf"
@@ -192,6 +192,22 @@ def a_query_ends_only_one_process(cluster):
     fails(lambda: Remote(gateways[0], service).query("die"), Code.FAILED_PRECONDITION, "died", error=-62)
 
 
+def pipelined_queries_wait_for_room(cluster):
+    """SQ6. Each answer takes 20 ms, so the last query waits twice as long as the gateways' patience."""
+    service, timeout_ms = Service(cluster), int(500 * PATIENCE)
+    gateways = [Gateway(service.node, "grpc", "--timeout-ms", str(timeout_ms), metrics=True).spawn() for _ in range(2)]
+    process, count = service.serve(fault="slow"), timeout_ms // 10
+    ann = caller(service, addresses(*(gateway.ready() for gateway in gateways)), "queries")
+    same(ann("queries", count, "offer", "zeros 1", "x" * 10 ** 5), ["0"] * count, "the answers")
+    ann = caller(service, addresses(gateways[0]), "queries")  # without another gateway, it tells its timeout
+    with process.paused():
+        ann.send("queries", 40, "offer", "zeros 1", "x" * 10 ** 6)
+        until(lambda: gateways[0].metric("streams") == 40, "the queries to wait")
+        fails(lambda: Remote(gateways[0], service).query("total", timeout=None), Code.UNAVAILABLE, "--timeout-ms")
+    same(ann.result(), ["0"] * 40, "the answers after a pause of the process")
+    same([gateway.metric("requests_failed_total") for gateway in gateways], [1, 0], "the failed requests")
+
+
 def a_query_outlives_one_gateway_but_not_two(cluster):
     """SQ4. Whatever has ended a gateway during a query may have ended its process too."""
     service, *gateways = served(cluster, count=4)
@@ -311,6 +327,7 @@ if __name__ == "__main__":
              for test in (outcomes_are_those_of_a_local_caller, a_call_that_timed_out_is_applied_once,
                           only_a_live_caller_keeps_its_session, a_query_finds_a_process,
                           a_query_ends_only_one_process, a_query_outlives_one_gateway_but_not_two,
+                          pipelined_queries_wait_for_room,
                           a_query_survives_a_retired_connection, a_gateway_that_hangs_behind_a_proxy_is_left,
                           mistakes_are_explained, files_may_have_a_mark_and_crlf)]
     sys.exit(run_gateway_tests([*TESTS, *map(in_language, ("c", "go", "java", "python", "rust"))]))

@@ -147,6 +147,8 @@ void tally_take(struct leat_server *server, struct tally *tally, const struct le
         apply(server, tally, in);
         break;
     case LEAT_INPUT_QUERY:
+        if (has_fault("slow"))
+            usleep(20000);
         answer(server, tally, in);
         break;
     case LEAT_INPUT_TIMER:

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The service of the shared scenarios in C (bindings/README.md). $TALLY_FAULT plants a fault:
- * "snapshot", "restore" and "timer" fail there, "slow" sleeps at each command, and "stuck" never
- * ends a snapshot. With "unasked", the driver registers no query handler.
+ * "snapshot", "restore" and "timer" fail there, "slow" sleeps at each command and query, and
+ * "stuck" never ends a snapshot. With "unasked", the driver registers no query handler.
  */
 #ifndef LEAT_TEST_TALLY_H
 #define LEAT_TEST_TALLY_H
