@@ -99,7 +99,7 @@ func TestAnotherGoroutineEndsAWaitButCannotRead(t *testing.T) {
 	for way, wanted := range []error{context.Canceled, ErrClosed, ErrClosed} {
 		limited, cancel := context.WithCancel(ctx)
 		defer cancel()
-		reader, ended := must(log.NewReader(ctx, ReadOptions{Start: FromOffset(1 << 40), Follow: true})), make(chan error)
+		reader, ended := must(log.NewReader(ctx, ReadOptions{Start: FromEnd(), Follow: true})), make(chan error)
 		go func() { ended <- failure(reader.Next(limited)) }()
 		for client.users.Load() == 0 {
 			time.Sleep(time.Millisecond)

@@ -180,10 +180,11 @@ static inline bool reader_may_be_ahead(const struct leat_reader *reader)
            (!reader->placed || reader->chain.next_offset < reader->value);
 }
 
-/* It may still give LEAT_EROLLBACK for the place at which it was opened. */
+/* It may still give LEAT_EROLLBACK for the place at which it was opened, also as a task's result.
+ */
 static inline bool reader_is_unchecked(const struct leat_reader *reader)
 {
-    return reader->resume || reader_may_be_ahead(reader);
+    return reader->resume || reader->task || reader_may_be_ahead(reader);
 }
 
 /* A durable place in the reader's mapping, for reader_locate() and reader_step(). The caller frees

@@ -182,7 +182,7 @@ class Threads(unittest.TestCase):
                 for _ in range(3):
                     time.sleep(0.01)  # lets the woken thread get to the lock
                     signal.pthread_kill(main, signal.SIGUSR1)
-        reader, main = self.log.read(1 << 40, follow=True), threading.get_ident()
+        reader, main = self.log.read("end", follow=True), threading.get_ident()
         signal.signal(signal.SIGUSR1, interrupt)
         threading.Thread(target=send).start()
         self.assertRaises(KeyboardInterrupt, next, reader)
@@ -355,7 +355,7 @@ class Tasks(unittest.IsolatedAsyncioTestCase):
             self.assertEqual((await anext(member)).value, b"b")
 
     async def test_a_timeout_another_loop_and_a_close_give_errors(self) -> None:
-        reader = await self.log.read(1 << 40, follow=True)
+        reader = await self.log.read("end", follow=True)
         waiting = asyncio.create_task(reader.batch())
         with self.assertRaises(leat.Timeout):
             await reader.batch(timeout=0.01)

@@ -40,8 +40,9 @@ fn open() -> (Client, Log) {
 fn futures_pipeline_beyond_the_window_while_a_thread_follows() -> leat::Result<()> {
     let (_, log) = open();
     let first = log.end().wait()?;
-    let mut follower = log.follow(Start::Offset(first + 99)).wait()?;
-    let following = thread::spawn(move || follower.record().wait().unwrap().unwrap().value().to_vec());
+    let mut follower = log.follow(Start::Offset(first)).wait()?;
+    let mut next = move || follower.record().wait().unwrap().unwrap().value().to_vec();
+    let following = thread::spawn(move || (0..100).map(|_| next()).collect::<Vec<_>>());
     let work = async {
         let mut started = Vec::new();
         for i in 0..100 {
@@ -53,7 +54,7 @@ fn futures_pipeline_beyond_the_window_while_a_thread_follows() -> leat::Result<(
         log.append("last").await
     };
     assert_eq!(block_on(work, || ())?.offset, Some(first + 100));
-    assert_eq!(following.join().unwrap(), [99]);
+    assert_eq!(following.join().unwrap()[99], [99]);
     Ok(())
 }
 
@@ -238,7 +239,7 @@ fn a_submit_without_time_needs_only_room() -> leat::Result<()> {
 fn messages_name_the_settings_and_the_timeout() -> leat::Result<()> {
     let ((client, log), settings) = (open(), leat::Settings { segment_bytes: 5, ..Default::default() });
     assert!(client.create_log("wrong", settings).wait().unwrap_err().to_string().starts_with("`segment_bytes`"));
-    let error = log.follow(Start::Offset(1 << 40)).wait()?.record().timeout(Duration::ZERO).wait().unwrap_err();
+    let error = log.follow(Start::End).wait()?.record().timeout(Duration::ZERO).wait().unwrap_err();
     assert!(error.to_string().starts_with("the time ran out"));
     Ok(())
 }

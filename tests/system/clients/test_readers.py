@@ -210,7 +210,9 @@ def added_partitions(cluster: Cluster) -> None:
     check(next_of("topic_reader_next", reader) == "EAGAIN", "the topic is empty")
     run(node, "topic", "grow", "t", "--partitions", 2)
     run(node, "append", "--log", "t.1", data=b"added\n")
-    while (got := next_of("topic_reader_next", reader)) == "EAGAIN":
+    end, results = time.monotonic() + 10 * PATIENCE, (c_uint64 * 16)()
+    while call("poll", client, results, 1) == 0 and (got := next_of("topic_reader_next", reader)) == "EAGAIN":
+        check(time.monotonic() < end, "it has not found the partition")
         check(select.select([descriptor], [], [], 10 * PATIENCE)[0], "it is woken in time")
     check(got == (1, 0), f"the consumer gets {got}")
 

@@ -177,7 +177,7 @@ public final class ClientIT {
     @Test
     public void anotherThreadEndsAWaitButCannotRead() throws InterruptedException {
         for (int way = 0; way < 3; way++) {
-            Reader reader = log.follow(Start.offset(1L << 40));
+            Reader reader = log.follow(Start.END);
             var waiting = new FutureTask<>(reader.iterator()::hasNext);
             Thread thread = new Thread(waiting);
             thread.start();
