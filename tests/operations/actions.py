@@ -17,11 +17,14 @@ def log_names(node):
 
 
 def take_backup(rack):
-    """After a forced recovery, the directory may belong to another history."""
-    if run(rack.home, "backup", rack.backup, code=None if rack.has_recovered else 0).returncode != 0:
+    """After a forced recovery, the directory may belong to another history. After a trim, it may have a gap."""
+    done = run(rack.home, "backup", rack.backup, code=None)
+    has_gap = rack.has_trimmed and done.returncode == 5 and b"has a gap in 1 of" in done.stderr
+    check(done.returncode == 0 or rack.has_recovered or has_gap, f"the backup: {done}")
+    if done.returncode != 0:
         rack.backups += 1
         run(rack.home, "backup", rack.backup)
-    rack.has_recovered = False
+    rack.has_recovered = rack.has_trimmed = False
     must_run(LEAT, "backup", "--verify", rack.backup, text=False)
 
 
@@ -71,6 +74,7 @@ def trim(rack, _rng):
     log.acknowledged = log.acknowledged & kept
     log.start()
     run(rack.home, "log", "trim", "events", "--position", position)
+    rack.has_trimmed = True
     until(lambda: subjects.base_of(rack.home, "events") == position, "the trim")
     return f"to position {position}"
 

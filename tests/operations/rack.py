@@ -60,7 +60,7 @@ class Rack:
         self.subjects = [kind(self.site) for kind in (subjects.Log, subjects.Topic, subjects.Transaction,
                                                       subjects.Database, subjects.Cache)]
         self.backups = 0  # directories that were given up
-        self.has_recovered = False  # since the last backup
+        self.has_recovered = self.has_trimmed = False  # since the last backup
 
     @property
     def backup(self):

@@ -106,7 +106,7 @@ def holds_on_other_nodes(cluster):
     row = rows(json.loads(Relay(one, after=trim_and_move).backup(dest, "--json").stdout))["far"]
     same([row["first_offset"], row["next_offset"]], [0, 1])
     until(lambda: not has_first_segment(three, log), "the files to go when the backup has ended", 10)
-    done = Relay(one, after=lambda: overtake(three, "far"), breaks_hold=True).backup(dest, "--json")
+    done = Relay(one, after=lambda: overtake(three, "far"), breaks_hold=True).backup(dest, "--json", code=5)
     same(rows(json.loads(done.stdout))["far"]["next_offset"], ask(three, "tail-position", "far")["next_offset"])
 
 
@@ -188,7 +188,7 @@ def runs(cluster):
     remove(node, "gone")
     overtake(node, "a")
     new_log(node, "later", "new")
-    done = Relay(node, is_old=True).backup(dest)
+    done = Relay(node, is_old=True).backup(dest, code=5)  # for the gap
     check(b"not hold its logs as of one instant" in done.stderr, f"a run without a cut: {done}")
     with open(dest + "/manifest.json", "r+b") as file:  # as a run of an older release leaves it
         head, rest = file.read().replace(b'"run"', b'"xxx"').split(b",", 1)
