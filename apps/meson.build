@@ -24,5 +24,6 @@ foreach folder : ['grpc', 'kafka', 'kv', 'sql']
   endif
 endforeach
 
+subdir('health')
 subdir('lag')
 subdir('keeper')

@@ -17,7 +17,7 @@ node_folders = {
   'log': ['append/log_access.c', 'append/log_batch.c', 'append/log_client.c', 'append/log_pack.c',
           'append/log_service.c', 'leaders/absence.c', 'leaders/balance.c', 'leaders/campaigns.c', 'leaders/fitness.c',
           'log.c', 'members/base_config.c', 'members/members.c', 'members/peer_changes.c',
-          'members/reconfigure.c', 'members/reports.c', 'members/symptoms.c', 'members/usage.c',
+          'members/reconfigure.c', 'members/reports.c', 'members/usage.c',
           'memory/arena.c', 'memory/dma.c',
           'memory/pager.c', 'memory/pages.c', 'memory/pages_fold.c', 'memory/pages_free.c', 'memory/pages_share.c',
           'memory/pool.c', 'memory/revocation.c',

@@ -76,7 +76,6 @@ static void status_fill_peers(struct node_worker *worker, struct node_status *st
         uint32_t at = status->peer_count++;
         status->peers[at].node_id = peer->node_id;
         status->peers[at].link = (struct node_status_link){0};
-        status->peers[at].up = leat_port_peer_is_up(worker->env.port, i);
         status->peers[at].is_client = peer->is_client;
         status->peers[at].known = link->known;
         status->peers[at].refused = link->refused;
@@ -94,6 +93,7 @@ static void status_fill_peers(struct node_worker *worker, struct node_status *st
         const struct keyring_peer *keys =
             worker->peers.sealer ? seal_keys(&worker->peers, i) : NULL;
         status->peers[at].serial = keys ? atomic_load(&keys->serial) : 0;
+        status->peers[at].refusal = keys ? atomic_load(&keys->refusal) : KEYRING_NO_REFUSAL;
     }
 }
 

@@ -17,6 +17,7 @@
 #define VIEW_REPORTS_AT (VIEW_PEERS_AT + LEAT_PORT_PEERS_MAX)
 #define VIEW_PER_PASS   256u /* led logs, or their worth in own logs; a peer's set is never split */
 #define VIEW_SILENCE_NS 500000000u /* with an election timeout: a link's set no longer counts */
+#define VIEW_LATE_US    25000u     /* a busy host alone may add a shorter round trip */
 
 /* NULL: the catalogue has no such log. */
 static struct node_view_log *view_log(struct node_status *status, uint32_t log_id)
@@ -130,8 +131,7 @@ static void view_fill_links(const struct peer_table *peers, struct node_status *
 }
 
 /* Returns the node's place, or -1 if the table is full. */
-static int view_add_speed(struct status_speeds *speeds, uint32_t node_id, uint32_t write_us,
-                          uint32_t flags)
+static int view_add_speed(struct status_speeds *speeds, uint32_t node_id, uint32_t write_us)
 {
     int place = status_speeds_place(speeds, node_id);
     if (place < 0 && speeds->count == LEAT_NODES_MAX)
@@ -142,15 +142,17 @@ static int view_add_speed(struct status_speeds *speeds, uint32_t node_id, uint32
     }
     struct status_speed *speed = &speeds->nodes[place];
     speed->write_us = (uint32_t)larger(speed->write_us, least(write_us, LEAT_ESTIMATE_UNKNOWN));
-    speed->is_slow |= (flags & LEAT_FITNESS_DISK_SLOW) != 0;
     return place;
 }
 
+/* The estimate of a route with a relay says nothing of the link, which it has beaten. */
 static void view_add_way(struct status_speeds *speeds, int from, int to,
-                         struct leat_estimate estimate, uint16_t troubles)
+                         struct leat_estimate estimate, uint16_t troubles, unsigned hops)
 {
     if (from < 0 || to < 0 || from == to)
         return;
+    if (hops <= 1 && estimate.least_us < VIEW_LATE_US)
+        troubles &= (uint16_t)~LEAT_TROUBLE_LATE;
     struct status_way *way = &speeds->ways[from][to];
     way->round_trip_us = (uint32_t)larger(way->round_trip_us, estimate.least_us);
     way->troubles |= troubles;
@@ -164,7 +166,7 @@ static void view_fill_speeds(const struct peer_table *peers, struct status_speed
     const struct node_env *env = peers->env;
     int places[LEAT_NODES_MAX];
     memset(places, -1, sizeof(places));
-    int own = view_add_speed(speeds, env->config->node_id, env->disk.write_us, env->disk.flags);
+    int own = view_add_speed(speeds, env->config->node_id, env->disk.write_us);
     if (env->self < LEAT_NODES_MAX)
         places[env->self] = own;
     speeds->noise_us = monitor_noise_us(peers);
@@ -172,17 +174,17 @@ static void view_fill_speeds(const struct peer_table *peers, struct status_speed
         const struct monitor_report *report = monitor_report_of(peers, peer);
         if (peer->node_id != 0 && view_is_live(peers, peer->member))
             places[peer->member] =
-                view_add_speed(speeds, peer->node_id, report ? report->figures.write_us : 0,
-                               report ? report->figures.flags : 0);
+                view_add_speed(speeds, peer->node_id, report ? report->figures.write_us : 0);
     }
     for (const struct node_peer *peer = peers->all; peer < peers->all + peers->count; peer++) {
         const struct monitor_report *report = monitor_report_of(peers, peer);
         if (peer->node_id == 0)
             continue;
-        view_add_way(speeds, own, places[peer->member], peer->monitor.way, peer->monitor.both);
+        view_add_way(speeds, own, places[peer->member], peer->monitor.way, peer->monitor.both,
+                     peer->monitor.hops);
         for (unsigned member = 0; report && member < LEAT_NODES_MAX; member++)
             view_add_way(speeds, places[peer->member], places[member], report->routes[member].way,
-                         report->routes[member].both);
+                         report->routes[member].both, report->routes[member].hops);
     }
 }
 

@@ -3,7 +3,7 @@
 node_links = node_dep.partial_dependency(link_args: true, links: true)
 leatd_sources = files('daemon/compaction.c', 'daemon/leatd.c', 'daemon/link_test.c', 'daemon/metrics.c', 'daemon/notify.c',
   'daemon/no_codecs.c', 'daemon/restart.c')
-leatd_deps = [client_dep, cjson_dep, http_dep, systemd_dep]
+leatd_deps = [client_dep, health_dep, http_dep, systemd_dep]
 leatd = executable('leatd', leatd_sources,
   c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node, inc_storage],
   dependencies: [leatd_deps, node_links], link_args: whole_program,
@@ -40,7 +40,7 @@ leat = executable('leat', 'cli/leat.c', standby_sources, standby_promote_sources
   'cli/service/service_trim.c',
   'cli/lock/leat_lock.c', 'cli/lock/lock_keeper.c', 'cli/lock/lock_link.c',
   'cli/node/leat_admin.c', 'cli/node/leat_health.c', 'cli/node/leat_join.c', 'cli/node/leat_node.c',
-  'cli/node/health_compaction.c', 'cli/node/health_warnings.c', 'cli/node/leat_status.c',
+  'cli/node/health_compaction.c', 'cli/node/health_text.c', 'cli/node/leat_status.c',
   'cli/top/leat_top.c', 'cli/top/top_collect.c', 'cli/top/top_figures.c', 'cli/top/top_readers.c', 'cli/top/top_rows.c',
   'cli/top/top_snapshot.c', 'cli/top/top_standby.c',
   'cli/top/top_terminal.c', 'cli/top/top_text.c', 'cli/top/top_web.c', top_page,
@@ -70,7 +70,7 @@ leat = executable('leat', 'cli/leat.c', standby_sources, standby_promote_sources
   include_directories: [include_directories('cli'), inc_service_private, inc_service, inc_leat, inc_base, inc_client, inc_dataplane, inc_node, inc_storage],
   link_with: [node_libs, dataplane_host_lib, dataplane_pure_lib, replication_lib],
   dependencies: [client_dep, crypto_dep, storage_dep, cjson_dep, yaml_dep, numa_dep, threads_dep, dependency('libcrypto'),
-    dependency('libssl'), lag_dep, launch_dep, service_dep, http_dep, dependency('ncurses')],
+    dependency('libssl'), lag_dep, launch_dep, service_health_dep, http_dep, dependency('ncurses')],
   link_args: whole_program, install: true)
 install_data('cli/leat.bash', rename: 'leat',
   install_dir: get_option('datadir') / 'bash-completion' / 'completions')

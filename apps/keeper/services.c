@@ -9,8 +9,8 @@
 
 #include "base/system/http.h"
 #include "base/text/json.h"
+#include "health/service.h"
 #include "keeper.h"
-#include "store/survey.h"
 
 static const struct {
     const char *name, *help;
@@ -76,12 +76,13 @@ static double seconds_of(uint64_t ns)
     return ns != 0 ? (double)ns / 1e9 : (double)NAN;
 }
 
-static struct sample sample_take(const char *socket, const struct listed_service *service)
+static struct sample sample_take(const char *socket, const struct listed_service *service,
+                                 const cJSON *report)
 {
     static struct survey survey;
     const struct control *control = &survey.store.control;
     const struct figures *figures = &survey.figures;
-    int rc = survey_take(&survey, socket, service, SECOND);
+    int rc = health_survey(&survey, socket, service, report, SECOND);
     struct sample sample = {
         .name = service->name,
         .has_values = rc == LEAT_OK,
@@ -146,10 +147,14 @@ void keeper_services_write(const struct keeper *keeper, FILE *out)
         survey_list(keeper->socket, &services, &count) != LEAT_OK)
         return;
     struct sample *samples = calloc(count + 1, sizeof(*samples));
+    cJSON *report = NULL;
     for (size_t i = 0; samples && i < count; i++) {
-        if (is_led_here(keeper->socket, &services[i]))
-            samples[led++] = sample_take(keeper->socket, &services[i]);
+        if (!is_led_here(keeper->socket, &services[i]))
+            continue;
+        report = report ? report : health_ask(keeper->socket);
+        samples[led++] = sample_take(keeper->socket, &services[i], report);
     }
+    cJSON_Delete(report);
     samples_write(samples, led, out);
     free(samples);
     free(services);

@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Installs the packages and the inventory's configuration, and restarts one node at a time. The play
-# stops at the first node before or after which the cluster is not healthy, or before which it has
-# warnings. The gateways restart after the last node. A standby comes first, because it stores no cut
-# that is newer than its programs.
+# stops at the first node before or after which the cluster is not healthy. The gateways restart after
+# the last node. A standby comes first, because it stores no cut that is newer than its programs.
 - name: Upgrade the standby
   hosts: "{{ groups.leat_standby | default([]) }}"
   become: true
@@ -22,7 +21,7 @@
     - name: Survey
       ansible.builtin.import_role: {name: leat, tasks_from: survey}
     - name: Check before
-      ansible.builtin.import_role: {name: leat, tasks_from: before_stop}
+      ansible.builtin.import_role: {name: leat, tasks_from: healthy}
     - name: Install
       ansible.builtin.import_role: {name: leat, tasks_from: install}
     - name: Configure

@@ -19,6 +19,15 @@ groups:
           summary: "Some nodes do not hear node {{ $labels.node }}."
           action: "If the node runs, check the cluster's network."
 
+      # The problems of leat health that no other rule covers.
+      - alert: LeatClusterProblem
+        expr: max by (job, problem) (leat_cluster_problems{problem=~"conflict|certificate|unreported|restoring"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster has the problem {{ $labels.problem }}."
+          action: "Run leat health."
+
       - alert: LeatLogLeaderless
         expr: max by (job, log) (leat_log_is_leader) == 0
         for: 30s
@@ -104,8 +113,8 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "A bad {{ $labels.cause }} delays the commits of {{ $value }} logs."
-          action: "leat health names it."
+          summary: "The commits of {{ $value }} logs are slow. Cause: {{ $labels.cause }}."
+          action: "Run leat health."
 
       - alert: LeatRackCrowded
         expr: max by (job) (leat_cluster_crowded_logs) > 0
@@ -152,28 +161,12 @@ groups:
           summary: "The leader of log {{ $labels.log }} is unstable."
           action: "Look for dropped datagrams and stalled workers."
 
-      - alert: LeatFollowerLagging
-        expr: leat_log_follower_lag_bytes > 256 * 1024 * 1024
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "Node {{ $labels.follower }} is far behind in log {{ $labels.log }}."
-          action: "Check that node's disk and network."
-
       - alert: LeatSlowDisk
-        expr: histogram_quantile(0.99, rate(leat_disk_write_duration_seconds_bucket[5m])) > 0.05
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "1% of the writes of {{ $labels.instance }} take over 50 ms."
-          action: "Check the disk, and what else uses it."
-
-      - alert: LeatDiskSlowerThanOthers
         expr: leat_disk_slow == 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is much slower than another node's, or than before."
+          summary: "The writes of {{ $labels.instance }} keep being slow."
           action: "Check the disk, and what else uses it. Stop no other node meanwhile."
 
       - alert: LeatDiskStuck

@@ -4,7 +4,7 @@ groups:
   - name: leat-services
     rules:
       - alert: LeatServiceStopped
-        expr: max by (job, service, problem) (leat_service_problem{problem=~"halted|failed|unserved|full"}) == 1
+        expr: max by (job, service, problem) (leat_service_problem{problem=~"halted|failed|unserved|full|stalled"}) == 1
         for: 15s
         labels: {severity: critical}
         annotations:
@@ -12,7 +12,7 @@ groups:
           action: "Run leat service info, which names the cause."
 
       - alert: LeatServiceImpaired
-        expr: max by (job, service, problem) (leat_service_problem{problem!~"halted|failed|unserved|full"}) == 1
+        expr: max by (job, service, problem) (leat_service_problem{problem!~"halted|failed|unserved|full|stalled"}) == 1
         for: 2m
         labels: {severity: warning}
         annotations:

@@ -548,8 +548,8 @@ resumes the wait.
 	program is attached whose libleat could not read that level, and names the process.
 
 *health* [*--strict*]
-	Exits with 0 if every log takes appends and would survive the losses that its replicas and the
-	racks allow. Otherwise it lists the problems and exits with 1. *--json* prints _healthy_, the
+	Exits with 0 if every log takes appends without delay, and would after the losses that its
+	replicas and the racks allow. Otherwise it lists the problems and exits with 1. *--json* prints _healthy_, the
 	arrays of node ids _down_, _disk_full_, _disk_stuck_ and _unreported_, and the arrays of logs
 	_leaderless_, _stalled_, _blocked_, _restoring_, _under_replicated_, _behind_, _damaged_,
 	_backlog_, _uncompacted_, _objects_lost_ and _crowded_. If an election waits after a power cut,
@@ -559,22 +559,19 @@ resumes the wait.
 	The array _services_ has the problems of services, each with _name_, _problem_ and _text_.
 	The array _conflicts_ lists nodes of another history, each with _node_, _address_, _found_,
 	_said_, _stopped_ and _text_.
+	The array _certificates_ lists each _node_ whose handshake fails, with the _cause_: untrusted or
+	revoked if this node refuses it, and rejected if it refuses this node.
 
-	It also prints warnings: _slow-disk_, _late-link_, _flapping-link_, _limited-link_,
-	_slow-commits_, _brief-link-fault_ and _brief-stall_. They come before the line "healthy:", and
-	change neither that line, nor _healthy_, nor the exit code. With *--strict*, a warning counts as
-	a problem. Use that before you stop a node.
-
-	Each element of the array _warnings_ has its name in _warning_, a _text_, and the _nodes_ of its
+	The array _warnings_ has the problems _slow-disk_, _late-link_, _flapping-link_, _limited-link_
+	and _slow-commits_. Each element has its name in _warning_, a _text_, and the _nodes_ of its
 	disk or link. _slow-disk_ also has _write_ns_, which is 0 if it is not known, and _stalls_, which
-	is true if its writes stall again and again. _slow-commits_ has
-	the ids of the _logs_, their _log_count_, the _cause_ (disk or link), and _commit_ns_, the longest
-	of their estimated commit times. If its _steady_ is false, the cause comes and goes, and commits
-	may take much longer than that. _brief-link-fault_ has the _problem_ that has ended, and
-	_brief-stall_ has _logs_ and _log_count_.
+	is true if the slowness comes and goes. _slow-commits_ has the ids of the _logs_, their
+	_log_count_, the _cause_ (disk, link, or unknown with the leader in _nodes_), and _commit_ns_, the
+	longest of their estimated commit times. If its _steady_ is false, commits may take much longer
+	than that.
 
 	Beside a *standby serve*, the warning _standby-stopped_ names a standby host that has reported no
-	new cut for 15 s.
+	new cut for 15 s. It is in _warnings_ too, but fails the command only with *--strict*.
 
 # OPERATING A NODE
 
@@ -582,7 +579,7 @@ resumes the wait.
 	Runs a cluster on this host. See *leat-cluster*(1).
 
 *top* [*--listen* [_ADDRESS_]:_PORT_] [*--interval* _TIME_] [*--standby* _ADDRESS_:_PORT_]
-	Shows the nodes, the links to them, the problems and warnings of *health*, and a row for each
+	Shows the nodes, the links to them, the problems of *health*, and a row for each
 	topic, plain log and service, the busiest first. It refreshes every _TIME_ (1 s), or less often if the node's
 	answers are long. Arrows, PgUp, PgDn, Home and End scroll, and *q* quits. It reconnects to a
 	node that restarts.
@@ -625,7 +622,9 @@ resumes the wait.
 	is 127.0.0.1. On loopback, it refuses a request for a host name other than localhost.
 
 *status* [_LOG_] [*-w*|*--watch* [_TIME_]]
-	Shows the node's disk, links and dropped packets, and says if it has no quorum. For each log
+	Shows the node's disk, links and dropped packets, and says if it has no quorum. A link is
+	up while its node is heard. The line _health_ names the problems that *health* finds in nodes, links
+	and logs, if there are any. For each log
 	that it has a replica, a tail cache or a mirror of, it shows the leader (0 if there is none), the
 	followers' lag and four byte positions. END IN MEMORY and END ON DISK are this node's. REPLICATED END is in
 	the memory of a majority, and DURABLE END is on their disks. With _LOG_, *--json* includes

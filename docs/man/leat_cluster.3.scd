@@ -63,7 +63,7 @@ from nodes that die or leave. *leat_log_unpin* lets the cluster rebalance it aga
 
 *leat_cluster_status* returns a JSON object, which the caller frees. It has *cluster* (the UUID),
 *node_id* (the node that answered), *feature_level*, *last_node_id* (the highest id that was ever
-given), *last_log_id* (the same for logs), and six arrays. *expelled* is empty, or says why the
+given), *last_log_id* (the same for logs), and seven arrays. *expelled* is empty, or says why the
 node has stopped serving: removed, banned or not_joined. *expelled_text* says so in words.
 
 *recovering*
@@ -75,8 +75,8 @@ node has stopped serving: removed, banned or not_joined. *expelled_text* says so
 	*feature_level* (the highest that it supports; 0 if unknown), *replaces*, the numbers of
 	*replicas* and *leaders*, and the *token* of a joining node. *disk_bytes* and *disk_free_bytes* are
 	0 if they are not known. *disk_full*, *disk_stuck* and *unreported* are as in *leat health*.
-	*disk_slow* is its warning slow-disk, and *disk_write_ns* the time of a recent write, or 0.
-	*disk_steady* is true if that time shows the slowness, and *disk_stalls* if writes stall again and again.
+	*disk_slow* is its problem slow-disk, and *disk_write_ns* the time of a recent write, or 0.
+	*disk_steady* is true if that time shows the slowness, and *disk_stalls* if the slowness comes and goes.
 	*known_ns* is the time since the answering node first heard that node after its last start, or 0.
 
 *logs*
@@ -86,8 +86,9 @@ node has stopped serving: removed, banned or not_joined. *expelled_text* says so
 	*rebuilding* has *node*, *done_bytes* and *total_bytes* for each replica that is being copied.
 	*disk_bytes* is the size of the largest copy's files, or 0 if it is not known. *pinned* is true
 	after an operator's move. The array *behind*, and *stalled*, *blocked* and *crowded*, are as in
-	*leat health*. A log whose commits a bad disk or link delays has the object *slow_commits*, with the
+	*leat health*. A log whose commits are slow has the object *slow_commits*, with the
 	lowest estimate *commit_ns*, the largest *cause* (disk or link), and the *nodes* of that disk or link.
+	If no bad disk or link explains them, the cause is unknown, and the node is the leader.
 	Its *steady* is false if the cause comes and goes, so that commits may take much longer.
 
 *bad_links*
@@ -95,8 +96,11 @@ node has stopped serving: removed, banned or not_joined. *expelled_text* says so
 	*small_mtu*. At most 256 are listed.
 
 *degraded_links*
-	Likewise for the warnings of *leat health*: the two *nodes*, and *late*, *flapping* and *limited*.
+	Likewise for further faults: the two *nodes*, and *late*, *flapping* and *limited*.
 	A link can be in both arrays.
+
+*refusals*
+	Silent nodes whose handshake has failed lately: *node*, and the *cause* as in *leat health*.
 
 *conflicts*
 	Nodes of another history that this node hears: *node*, *address* (empty for a listed node), *found*

@@ -266,6 +266,7 @@ static void log_time_commit(struct node_log *log)
     leat_histogram_record(&log->table->commit_latency, latency_ns);
     log->counters.commits_timed++;
     log->counters.commits_timed_ns += latency_ns;
+    verdict_delays_take(&log->leading.delays, log->env->now_ns, latency_ns >= VERDICT_SLOW_NS);
     log->leading.timed_pos = 0;
 }
 

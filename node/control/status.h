@@ -98,7 +98,6 @@ struct status_speeds {
         uint32_t node_id;
         uint32_t write_us; /* 0: not known */
         bool is_slow, can_write;
-        bool stalls; /* its writes stall again and again */
     } nodes[LEAT_NODES_MAX];
     struct status_way ways[LEAT_NODES_MAX][LEAT_NODES_MAX]; /* by places in `nodes` */
 };
@@ -193,7 +192,8 @@ struct node_status {
     struct {
         uint32_t node_id;
         struct node_library oldest_library;
-        bool up, known, refused, heard, is_client;
+        bool known, refused, heard, is_client;
+        uint8_t refusal;        /* enum keyring_refusal */
         uint32_t feature_level; /* 0: not known */
         uint32_t worker_count;
         uint32_t relay_id; /* the node through which worker 0 sends to it; 0: none */

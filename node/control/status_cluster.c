@@ -134,16 +134,15 @@ static uint64_t view_log_bytes(const struct node_status *status, uint32_t index,
     return 0;
 }
 
-/* USAGE also covers a node's workers that no worker here has a link to. */
+/* USAGE has the verdict on the disk, for all of a node's workers. */
 static void view_complete_speeds(struct node_status *status)
 {
     struct status_speeds *speeds = &status->speeds;
     for (struct status_speed *node = speeds->nodes; node < speeds->nodes + speeds->count; node++) {
         struct node_disk disk = view_disk(status, node->node_id);
         node->can_write = disk_is_writable(disk);
-        node->is_slow |= (disk.flags & (LEAT_DISK_SLOW | LEAT_DISK_LAGS)) != 0;
-        node->stalls = (disk.flags & LEAT_DISK_STALLS) != 0;
-        speeds->has_faults |= node->is_slow || node->stalls;
+        node->is_slow = (disk.flags & LEAT_DISK_SYMPTOMS) != 0;
+        speeds->has_faults |= node->is_slow;
     }
 }
 
@@ -156,18 +155,23 @@ static void add_ends(cJSON *object, uint32_t one, uint32_t other)
         cJSON_AddItemToArray(ids, cJSON_CreateNumber(one < other ? other : one));
 }
 
+/* A leader that `has_measured` slow commits need not know their cause. */
 static void add_slow_commits(cJSON *object, const struct node_status *status, uint32_t leader,
-                             uint64_t voters)
+                             uint64_t voters, bool has_measured)
 {
     uint32_t ids[LEAT_NODES_MAX];
-    struct status_delay delay;
+    struct status_delay delay = {.commit_us = VERDICT_SLOW_NS / 1000, .node_id = leader};
     unsigned count = view_ids(&status->catalogue, voters, ids);
-    if (!status_speeds_find_delay(&status->speeds, leader, ids, count, &delay))
+    bool has_cause = status_speeds_find_delay(&status->speeds, leader, ids, count, &delay);
+    if (!has_cause && !has_measured)
         return;
     cJSON *slow = cJSON_AddObjectToObject(object, "slow_commits");
     add(slow, "commit_ns", delay.commit_us * UINT64_C(1000));
     cJSON_AddBoolToObject(slow, "steady", delay.is_steady);
-    cJSON_AddStringToObject(slow, "cause", delay.is_disk ? "disk" : "link");
+    cJSON_AddStringToObject(slow, "cause",
+                            !has_cause      ? "unknown"
+                            : delay.is_disk ? "disk"
+                                            : "link");
     add_ends(slow, delay.node_id, delay.is_disk ? delay.node_id : leader);
 }
 
@@ -220,7 +224,8 @@ static cJSON *view_log_json(const struct node_status *status, uint32_t index,
     cJSON_AddBoolToObject(object, "pinned", placement_chooser(placement) == LEAT_CHOOSER_OPERATOR);
     add(object, "disk_bytes", view_log_bytes(status, index, settled));
     add_rebuilding(object, status, log, target & ~settled);
-    add_slow_commits(object, status, log->leader, settled);
+    add_slow_commits(object, status, log->leader, settled,
+                     (view_flagged(status, log, LEAT_REPLICA_SLOW) & leads) != 0);
     return object;
 }
 
@@ -271,8 +276,8 @@ static void add_disk_speed(cJSON *object, const struct status_speeds *speeds, ui
 {
     int place = status_speeds_place(speeds, node_id);
     const struct status_speed speed = place >= 0 ? speeds->nodes[place] : (struct status_speed){0};
-    cJSON_AddBoolToObject(object, "disk_slow", speed.is_slow || speed.stalls);
-    cJSON_AddBoolToObject(object, "disk_stalls", speed.stalls);
+    cJSON_AddBoolToObject(object, "disk_slow", speed.is_slow);
+    cJSON_AddBoolToObject(object, "disk_stalls", speed.is_slow && !status_speed_is_steady(&speed));
     cJSON_AddBoolToObject(object, "disk_steady", status_speed_is_steady(&speed));
     add(object, "disk_write_ns", speed.write_us * UINT64_C(1000));
 }
@@ -341,6 +346,22 @@ static void add_conflicts(cJSON *root, const struct node_status *status)
         cJSON_AddBoolToObject(object, "stopped", conflict->expelled != 0);
         cJSON_AddStringToObject(object, "text", conflict_text(conflict));
         cJSON_AddItemToArray(conflicts, object);
+    }
+}
+
+static void add_refusals(cJSON *root, const struct node_status *status)
+{
+    static const char *const causes[] = {[KEYRING_UNTRUSTED] = "untrusted",
+                                         [KEYRING_REVOKED] = "revoked",
+                                         [KEYRING_REJECTED] = "rejected"};
+    cJSON *refusals = cJSON_AddArrayToObject(root, "refusals");
+    for (uint32_t i = 0; i < status->peer_count; i++) {
+        if (status->peers[i].heard || status->peers[i].refusal == KEYRING_NO_REFUSAL)
+            continue;
+        cJSON *object = cJSON_CreateObject();
+        add(object, "node", status->peers[i].node_id);
+        cJSON_AddStringToObject(object, "cause", causes[status->peers[i].refusal]);
+        cJSON_AddItemToArray(refusals, object);
     }
 }
 
@@ -437,6 +458,7 @@ char *status_cluster_json(struct node_status *status)
         cJSON_AddItemToArray(
             nodes, view_node_json(status, (unsigned)catalogue_node(catalogue, ids[i]), &counts));
     add_conflicts(root, status);
+    add_refusals(root, status);
     add_bad_links(root, status);
     add_degraded_links(root, &status->speeds);
     add_recovering(root, status);

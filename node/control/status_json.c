@@ -342,7 +342,7 @@ static void status_peers_json(cJSON *root, const struct node_status *status)
     for (uint32_t i = 0; i < status->peer_count; i++) {
         cJSON *peer = cJSON_CreateObject();
         add(peer, "node", status->peers[i].node_id);
-        cJSON_AddBoolToObject(peer, "link", status->peers[i].up);
+        cJSON_AddBoolToObject(peer, "link", status->peers[i].heard);
         cJSON_AddBoolToObject(peer, "client", status->peers[i].is_client);
         cJSON_AddBoolToObject(peer, "known", status->peers[i].known);
         cJSON_AddBoolToObject(peer, "refused", status->peers[i].refused);
@@ -448,8 +448,7 @@ char *node_status_json(struct node_status *status)
     cJSON_AddBoolToObject(root, "left_cluster", status->expelled != LEAT_CONFLICT_NONE);
     cJSON_AddBoolToObject(root, "disk_full", (status->disk.flags & LEAT_DISK_FULL) != 0);
     cJSON_AddBoolToObject(root, "disk_stuck", (status->disk.flags & LEAT_DISK_STUCK) != 0);
-    cJSON_AddBoolToObject(root, "disk_slow",
-                          (status->disk.flags & (LEAT_DISK_SLOW | LEAT_DISK_SYMPTOMS)) != 0);
+    cJSON_AddBoolToObject(root, "disk_slow", (status->disk.flags & LEAT_DISK_SYMPTOMS) != 0);
     qsort(status->logs, status->log_count, sizeof(status->logs[0]), status_by_id);
     cJSON *logs = cJSON_AddArrayToObject(root, "logs");
     for (uint32_t i = 0; i < status->log_count; i++)

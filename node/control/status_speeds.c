@@ -36,7 +36,7 @@ int status_speeds_place(const struct status_speeds *speeds, uint32_t node_id)
 /* A rating outlasts the writes that caused it. */
 bool status_speed_is_steady(const struct status_speed *speed)
 {
-    return speed->is_slow && !speed->stalls && speed->write_us >= LEAT_TICK_NS_MIN / 1000;
+    return speed->is_slow && speed->write_us >= VERDICT_SLOW_MIN_NS / 1000;
 }
 
 struct status_way status_speeds_way(const struct status_speeds *speeds, unsigned one,
@@ -60,11 +60,10 @@ static void voter_add(struct voters *voters, const struct status_speeds *speeds,
     if (place < 0 || !speeds->nodes[place].can_write)
         return;
     const struct status_speed *disk = &speeds->nodes[place];
-    bool is_slow = disk->is_slow || disk->stalls;
     struct status_way way = status_speeds_way(speeds, leader, (unsigned)place);
     unsigned faults = way.troubles & (LEAT_TROUBLE_NAMED | LEAT_TROUBLE_WARNED);
     voters->disks[at] =
-        (struct part){disk->write_us, is_slow, is_slow, status_speed_is_steady(disk)};
+        (struct part){disk->write_us, disk->is_slow, disk->is_slow, status_speed_is_steady(disk)};
     voters->ways[at] =
         (struct part){way.round_trip_us, way.is_troubled, faults != 0, faults == LEAT_TROUBLE_LATE};
 }

@@ -10,6 +10,7 @@
 
 #include "base/layout/membership.h"
 #include "replication/estimate.h"
+#include "verdict.h"
 
 /* Who asked where the log ends, at its leader (tail.c): by member, the highest question. */
 struct node_tail {
@@ -27,12 +28,13 @@ struct log_leading {
     uint64_t commit_moved_ns; /* when commitD last rose, or began to have to */
     uint64_t timed_pos;       /* the end whose durable commit is being timed; 0: none */
     uint64_t timed_ns;        /* when it was published */
-    uint64_t expired_ns;      /* when sessions were last looked through */
-    uint64_t hosts;           /* members whose clients have appended in this term and period */
-    uint64_t earlier_hosts;   /* and in the period before */
-    uint64_t period_ns;       /* when this one began */
-    uint64_t transfer_request;  /* the last that began a transfer here, */
-    uint32_t transfer_tries;    /* and how often */
+    struct verdict_delays delays; /* of the timed commits */
+    uint64_t expired_ns;          /* when sessions were last looked through */
+    uint64_t hosts;               /* members whose clients have appended in this term and period */
+    uint64_t earlier_hosts;       /* and in the period before */
+    uint64_t period_ns;           /* when this one began */
+    uint64_t transfer_request;    /* the last that began a transfer here, */
+    uint32_t transfer_tries;      /* and how often */
     uint64_t preferred_ns;      /* since when the preferred leader could take over; 0: it cannot */
     uint32_t predecessor_id;    /* the last other node that has led it; 0: none */
     uint64_t full_pos;          /* its end when an append last found no room */

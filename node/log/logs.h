@@ -13,7 +13,6 @@
  *   stand_in.c     and when a follower's disk takes no more
  *   repair.c       damaged segments, fetched from peers
  *   reports.c      damage and rebuilds, for the cluster view of other nodes
- *   symptoms.c     what users feel of a disk whose verdict is good
  *   usage.c        free disk space and the logs' sizes, of all nodes
  *   history.c      uncertain elections, diverged replicas
  */

@@ -52,6 +52,13 @@ static inline struct keyring_channel *keyring_channel(struct keyring_session *se
     return &session->channels[(own * session->peer_workers + other) * 2 + direction];
 }
 
+enum keyring_refusal {
+    KEYRING_NO_REFUSAL,
+    KEYRING_UNTRUSTED, /* this node has refused the peer's certificate */
+    KEYRING_REVOKED,   /* likewise */
+    KEYRING_REJECTED,  /* the peer has refused this node */
+};
+
 /* By worker 0's index of the peer. */
 struct keyring_peer {
     _Atomic uint32_t wanted_id;  /* by worker 0: the node; 0: none */
@@ -59,6 +66,7 @@ struct keyring_peer {
     atomic_bool only_answers;    /* by worker 0: this node begins no handshake with it */
     _Atomic uint32_t node_id;    /* by the thread, like the rest: whose the sessions are */
     _Atomic uint64_t serial;     /* of the certificate behind `sending`; 0: no session */
+    _Atomic uint8_t refusal;     /* enum keyring_refusal, of the last seconds */
     _Atomic(struct keyring_session *) sending; /* the newest that is confirmed */
     _Atomic(struct keyring_session *) sessions[KEYRING_SESSIONS_MAX];
 };

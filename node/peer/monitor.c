@@ -131,14 +131,25 @@ struct leat_estimate monitor_told_way(const struct peer_table *peers, unsigned f
     return way.most_us < LEAT_ESTIMATE_UNKNOWN ? way : (struct leat_estimate){0};
 }
 
+/* A client node watches a listed peer until the node table says that it is one too. */
+static void link_forget(struct node_peer *peer)
+{
+    if (peer->node_id == 0 || (peer->monitor.both == 0 && peer->via == 0))
+        return;
+    peer->monitor = (struct monitor_peer){0};
+    peer->via = 0;
+}
+
 /* Returns true if a rating is in doubt. */
 static bool links_judge(struct peer_table *peers)
 {
     bool is_in_doubt = false;
     for (unsigned i = 0; i < peers->count; i++) {
         struct node_peer *peer = &peers->all[i];
-        if (!peer_is_watched(peers, peer))
+        if (!peer_is_watched(peers, peer)) {
+            link_forget(peer);
             continue;
+        }
         monitor_judge_link(peers, i);
         is_in_doubt |= !(peer->monitor.both & LEAT_TROUBLE_CUT) &&
                        leat_health_is_in_doubt(&peer->monitor.health);

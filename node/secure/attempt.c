@@ -25,6 +25,8 @@
 #define ATTEMPT_GAP_NS     20000000u /* between a responder's repetitions, or its attempts */
 #define ATTEMPT_TIMEOUT_NS 3000000000u
 #define ATTEMPT_RETRY_NS   500000000u /* after a failure */
+#define ATTEMPT_REFUSAL_NS                                                                         \
+    (2 * (uint64_t)ATTEMPT_TIMEOUT_NS) /* a peer that runs refuses again sooner */
 
 /* ---- flights ---- */
 
@@ -126,6 +128,22 @@ void attempt_initiate(struct handshaker *handshaker, struct secure_peer *peer)
     flight_send(handshaker, peer, attempt);
 }
 
+static void refusal_note(struct handshaker *handshaker, struct secure_peer *peer,
+                         enum leat_tls_state state)
+{
+    uint8_t refusal = state == LEAT_TLS_UNTRUSTED  ? KEYRING_UNTRUSTED
+                      : state == LEAT_TLS_REVOKED  ? KEYRING_REVOKED
+                      : state == LEAT_TLS_REJECTED ? KEYRING_REJECTED
+                                                   : KEYRING_NO_REFUSAL;
+    _Atomic uint8_t *noted = &handshaker->keyring.peers[peer->index].refusal;
+    /* Nodes of two CAs refuse each other in turn. This node's own reason says more. */
+    if (refusal == KEYRING_NO_REFUSAL ||
+        (refusal == KEYRING_REJECTED && *noted != KEYRING_NO_REFUSAL && *noted != refusal))
+        return;
+    atomic_store(noted, refusal);
+    peer->refusal_ends_ns = handshaker->now_ns + ATTEMPT_REFUSAL_NS;
+}
+
 /* The attempt keeps its id, so that repetitions of its flights are ignored. */
 static void attempt_fail(struct handshaker *handshaker, struct secure_peer *peer,
                          struct attempt *attempt, enum leat_tls_state state)
@@ -134,6 +152,7 @@ static void attempt_fail(struct handshaker *handshaker, struct secure_peer *peer
                                  : state == LEAT_TLS_REVOKED  ? KEYRING_refused_revoked
                                  : state == LEAT_TLS_REJECTED ? KEYRING_rejected_by_peer
                                                               : KEYRING_refused_malformed);
+    refusal_note(handshaker, peer, state);
     logger_limited(handshaker->out, &peer->rate, handshaker->now_ns, LEAT_LOG_WARNING,
                    state == LEAT_TLS_REJECTED ? "node %" PRIu32 " refuses this node's handshake: %s"
                                               : "node %" PRIu32 ": handshake refused: %s",

@@ -213,6 +213,8 @@ static bool peer_tick(struct handshaker *handshaker, struct secure_peer *peer)
     struct attempt *own = &peer->attempts[ATTEMPT_INITIATOR];
     uint64_t opened_ns = sessions_opened_ns(handshaker, peer);
     peer->was_opened |= opened_ns != 0;
+    if (handshaker->now_ns >= peer->refusal_ends_ns)
+        atomic_store(&handshaker->keyring.peers[peer->index].refusal, KEYRING_NO_REFUSAL);
     attempt_tick(handshaker, peer);
     sessions_tick(handshaker, peer, HANDSHAKER_UNUSED * silent_limit_ns(handshaker->config));
     bool is_needed = peer_needs_handshake(handshaker, peer, opened_ns);

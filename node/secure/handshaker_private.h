@@ -57,6 +57,7 @@ struct secure_peer {
     bool was_opened;  /* a sealed datagram of it has arrived */
     uint64_t retry_ns;
     uint64_t confirmed_ns;
+    uint64_t refusal_ends_ns; /* the keyring's `refusal` is forgotten then */
     struct logger_rate rate;
     struct attempt attempts[2]; /* by role */
     struct session_facts facts[KEYRING_SESSIONS_MAX];

@@ -15,7 +15,7 @@
     (void)snprintf((survey)->problems[problem], sizeof((survey)->problems[0]), __VA_ARGS__)
 
 const char *const survey_words[SURVEY_PROBLEMS] = {
-    "incomplete", "unreadable", "halted",       "failed",  "full",
+    "incomplete", "unreadable", "halted",       "failed",  "full",   "stalled",
     "unserved",   "differed",   "bad-snapshot", "overdue", "lagging"};
 
 /* ---- listing ---- */

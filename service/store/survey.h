@@ -24,6 +24,7 @@ enum survey_problem {
     PROBLEM_HALTED,
     PROBLEM_FAILED,
     PROBLEM_FULL,
+    PROBLEM_STALLED, /* only health_survey() finds it, which knows the cluster's state */
     PROBLEM_UNSERVED,
     PROBLEM_DISSENT,
     PROBLEM_SNAPSHOT,

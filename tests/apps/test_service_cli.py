@@ -12,6 +12,7 @@ from test_service_guard import ADMIN, CALLER, USERS, create
 from brokers import equal, nodes
 from cluster import (BUILD, LEVEL_1, PATIENCE, Cluster, Node, as_user, check, must_run, read_file,
                      run_tests, skip_unless_root)
+from disks import Disks
 from fake_store import FakeStore
 from gateways import free_port
 from members import MIB, ask, placement, refused, run, spawn, until
@@ -215,9 +216,24 @@ def users_have_rights_and_quotas(cluster: Cluster) -> None:
     run(node, "health")
 
 
+def a_full_disk_stalls_a_service(cluster: Cluster) -> None:
+    skip_unless_root("and loop devices")
+    with Disks(cluster, cluster.nodes, 200 * MIB) as disk_of:
+        node = cluster.start()
+        create(node, "s")
+        serve(node)
+        disk_of[node].fill()
+        problem(node, "stalled")
+        equal([info(node)["state"], ask(node, "service", "ls")["services"][0]["state"]], ["stalled"] * 2)
+        check(b"service s: s.in is stalled" in run(node, "top", "--interval", "100ms").stdout, "top")
+        disk_of[node].make_room()
+        until(lambda: info(node)["state"] == "running", "the service to run")
+
+
 if __name__ == "__main__":
     SETTINGS = nodes(1, more=USERS + "quotas: {disk: 185MiB}\n")
     sys.exit(run_tests([*((test.__name__.replace("_", " "), test, SETTINGS)
                           for test in (a_service_lives, interrupted_changes_complete, faults_are_shown_and_mended,
-                                       a_stuck_process_and_a_loss, tiered_commands_replay)),
+                                       a_stuck_process_and_a_loss, tiered_commands_replay,
+                                       a_full_disk_stalls_a_service)),
                         ("users have rights and quotas", users_have_rights_and_quotas, LEVEL_1 | SETTINGS)]))

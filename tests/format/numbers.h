@@ -180,7 +180,8 @@
     N(LEAT_REPLICA_BEHIND)                                                                         \
     N(LEAT_REPLICA_STALLED)                                                                        \
     N(LEAT_REPLICA_LOCKED)                                                                         \
-    N(LEAT_REPLICA_UNSTORED) N(LEAT_REPLICA_OBJECTS_LOST) N(LEAT_REPLICA_UNCERTAIN)
+    N(LEAT_REPLICA_UNSTORED)                                                                       \
+    N(LEAT_REPLICA_OBJECTS_LOST) N(LEAT_REPLICA_UNCERTAIN) N(LEAT_REPLICA_SLOW)
 #define CHOOSERS(N) N(LEAT_CHOOSER_UNKNOWN) N(LEAT_CHOOSER_PLANNER) N(LEAT_CHOOSER_OPERATOR)
 #define DISK_FLAGS(N)                                                                              \
     N(LEAT_DISK_FULL)                                                                              \

@@ -67,13 +67,14 @@ test('node-seal',
     dependencies: [seal_rig_deps, libcrypto_dep, cmocka_dep]),
   protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
 
-test('node-symptoms',
-  executable('test_symptoms', 'test_symptoms.c', include_directories: inc_node_private,
+test('node-verdict',
+  executable('test_verdict', 'test_verdict.c', include_directories: inc_node_private,
     dependencies: [node_dep, cmocka_dep]),
   protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
 
 test('node-routes',
   executable('test_routes', 'test_routes.c', include_directories: inc_node_private,
+    link_args: '-Wl,--wrap=verdict_take_writes',
     dependencies: [node_dep, cmocka_dep]),
   protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
 

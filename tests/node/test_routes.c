@@ -7,6 +7,12 @@
 
 enum { TARGET, RELAY };
 
+void __wrap_verdict_take_writes(struct node_env *env, uint32_t others_us);
+void __wrap_verdict_take_writes(struct node_env *env, uint32_t others_us)
+{
+    (void)env, (void)others_us;
+}
+
 static const struct leat_config config = {.node_id = 1, .worker_count = 1};
 static struct node_env env = {.config = &config};
 static struct peer_table peers = {.env = &env, .count = 2};
@@ -118,6 +124,20 @@ static void a_detour_that_loses_under_load_ends(void **state)
     assert_false(relays_after(1));
 }
 
+static void a_cut_is_forgotten_when_both_ends_turn_out_to_be_client_nodes(void **state)
+{
+    (void)state;
+    struct node_peer *target = &peers.all[TARGET];
+    cut(&target->monitor);
+    assert_true(relays_after(1));
+    target->node_id = 5;
+    target->is_client = peers.is_client = true;
+    monitor_tick(&peers);
+    peers.is_client = false;
+    assert_int_equal(target->monitor.both, 0);
+    assert_int_equal(target->via, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -127,6 +147,8 @@ int main(void)
         cmocka_unit_test_setup(a_long_detour_ends_with_each_outage, setup),
         cmocka_unit_test_setup(a_lossy_relay_replaces_only_a_slow_link, setup),
         cmocka_unit_test_setup(a_detour_that_loses_under_load_ends, setup),
+        cmocka_unit_test_setup(a_cut_is_forgotten_when_both_ends_turn_out_to_be_client_nodes,
+                               setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

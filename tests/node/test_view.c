@@ -32,7 +32,7 @@ static const struct leat_config viewer_config = {
 static struct node_worker *sender, *viewers[WORKERS];
 static struct node_catalogue catalogue;
 static struct node_log *logs;
-static unsigned messages, usage_messages, passes, visits;
+static unsigned messages, usage_messages, passes, visits, own_disk_flags, disk_flags_of_4;
 static cJSON *view;
 
 /* ---- the port and the storage ---- */
@@ -168,7 +168,7 @@ static int set_up(void **state)
         sender->logs.all[sender->logs.count++] = &logs[id];
     }
     log_with_damaged_segment = UINT32_MAX;
-    messages = usage_messages = 0;
+    messages = usage_messages = own_disk_flags = disk_flags_of_4 = 0;
     sender->logs.usage = calloc(2, sizeof(struct usage_table));
     assert_non_null(sender->logs.usage);
     viewers[0]->logs.usage = sender->logs.usage + 1;
@@ -219,6 +219,9 @@ static void look(struct node_worker *const *workers)
     assert_non_null(status);
     status->config = workers[0]->env.config;
     status->node_id = status->config->node_id;
+    status->disk.flags = own_disk_flags;
+    status->peers[0].node_id = 4;
+    status->peers[status->peer_count++].disk.flags = disk_flags_of_4;
     status->founder_count = 2;
     status->founders[0] = 1;
     status->founders[1] = 9;
@@ -466,6 +469,9 @@ static void a_slow_disk_delays_commits_only_if_they_need_it(void **state)
     lead_three_voters();
     report_of(1)->figures =
         (struct leat_wire_fitness){.flags = LEAT_FITNESS_DISK_SLOW, .write_us = 600000};
+    look(viewers);
+    expect("nodes", 1, "disk_slow", "false"); /* that has not lasted yet */
+    disk_flags_of_4 = LEAT_DISK_LAGS;
     expect_delay(NULL);
     expect("nodes", 1, "disk_slow", "true");
     expect("nodes", 1, "disk_write_ns", "600000000");
@@ -473,7 +479,7 @@ static void a_slow_disk_delays_commits_only_if_they_need_it(void **state)
     set_way(0, 400000, 0, false); /* the other follower is at a distant site */
     expect_delay("{\"commit_ns\":401000000,\"steady\":true,\"cause\":\"disk\",\"nodes\":[4]}");
     set_way(0, 0, 0, false);
-    viewers[1]->env.disk.flags = LEAT_FITNESS_DISK_SLOW;
+    own_disk_flags = LEAT_DISK_LAGS;
     viewers[1]->env.disk.write_us = 300000;
     expect_delay("{\"commit_ns\":300000000,\"steady\":true,\"cause\":\"disk\",\"nodes\":[9]}");
     set_way(0, 200000, LEAT_TROUBLE_LATE, false);
@@ -487,13 +493,19 @@ static void a_slow_disk_delays_commits_only_if_they_need_it(void **state)
     expect("nodes", 2, "disk_steady", "false");
 }
 
-static void distance_is_no_cause_and_warnings_are_no_bad_links(void **state)
+static void neither_distance_nor_a_busy_host_is_a_cause(void **state)
 {
     (void)state;
     lead_three_voters();
     set_way(0, 200000, 0, false);
     set_way(2, 400000, 0, false);
     expect_delay(NULL);
+    set_way(2, 9000, LEAT_TROUBLE_LATE, false); /* as on a busy host */
+    expect_delay(NULL);
+    assert_null(cJSON_GetObjectItem(view, "degraded_links")->child);
+    report_of(0)->routes[2].hops = 2; /* the link is so late that a relay is faster */
+    look(viewers);
+    expect("degraded_links", 0, "late", "true");
     set_way(2, 900000, LEAT_TROUBLE_LATE, false);
     expect_delay(NULL);
     assert_int_equal(cJSON_GetArraySize(cJSON_GetObjectItem(view, "bad_links")), 0);
@@ -506,6 +518,18 @@ static void distance_is_no_cause_and_warnings_are_no_bad_links(void **state)
     expect_delay(NULL);
     set_way(2, 110, LEAT_TROUBLE_LIMITED, true); /* now every majority has a fault */
     expect_delay("{\"commit_ns\":1100000,\"steady\":false,\"cause\":\"link\",\"nodes\":[1,4]}");
+}
+
+static void a_leader_may_measure_slow_commits_without_a_cause(void **state)
+{
+    (void)state;
+    struct node_report *report = &viewers[1]->logs.reports.heard[0];
+    lead_three_voters();
+    viewers[1]->logs.reports.heard_count = 1;
+    report->heard_ns = viewers[1]->env.now_ns;
+    report->replica =
+        (struct leat_wire_replica){.log_id = 7, .node_id = 1, .flags = LEAT_REPLICA_SLOW};
+    expect_delay("{\"commit_ns\":500000000,\"steady\":false,\"cause\":\"unknown\",\"nodes\":[1]}");
 }
 
 static void level_1_puts_every_log_on_the_founders(void **state)
@@ -587,7 +611,8 @@ int main(void)
         TEST(the_leader_reports_a_rebuild),
         TEST(leaders_come_from_recent_heartbeats),
         TEST(a_slow_disk_delays_commits_only_if_they_need_it),
-        TEST(distance_is_no_cause_and_warnings_are_no_bad_links),
+        TEST(a_leader_may_measure_slow_commits_without_a_cause),
+        TEST(neither_distance_nor_a_busy_host_is_a_cause),
         TEST(level_1_puts_every_log_on_the_founders),
         cmocka_unit_test(a_new_status_touches_few_pages_although_the_heap_has_room),
     };

@@ -21,8 +21,8 @@ tests:
       - {series: leat_disk_corruptions_total, values: 3x20}
       - {series: 'leat_log_risky_elections_total{log="x"}', values: 0x20}
       - {series: 'leat_log_elections_total{log="x"}', values: 0x14 1x5}
-      - {series: 'leat_log_follower_lag_bytes{log="x"}', values: 4096x20}
-      - {series: 'leat_disk_write_duration_seconds_bucket{le="0.01"}', values: 0+1000x20}
+      - {series: 'leat_log_follower_lag_bytes{log="x"}', values: 300000000x20}  # a new replica
+      - {series: 'leat_disk_write_duration_seconds_bucket{le="0.01"}', values: 0+900x20}  # a busy host
       - {series: 'leat_disk_write_duration_seconds_bucket{le="1"}', values: 0+1001x20}
       - {series: 'leat_disk_write_duration_seconds_bucket{le="+Inf"}', values: 0+1001x20}
       - {series: leat_filesystem_free_bytes, values: 50x20}
@@ -54,10 +54,6 @@ tests:
       - {series: leat_disk_corruptions_total, values: 0x10 1x9}
       - {series: 'leat_log_risky_elections_total{log="x"}', values: 0x10 1x9}
       - {series: 'leat_log_elections_total{log="x"}', values: 0+2x20}
-      - {series: 'leat_log_follower_lag_bytes{log="x"}', values: 300000000x20}
-      - {series: 'leat_disk_write_duration_seconds_bucket{le="0.01"}', values: 0+900x20}
-      - {series: 'leat_disk_write_duration_seconds_bucket{le="1"}', values: 0+1000x20}
-      - {series: 'leat_disk_write_duration_seconds_bucket{le="+Inf"}', values: 0+1000x20}
       - {series: leat_filesystem_free_bytes, values: 5x20}
       - {series: leat_filesystem_size_bytes, values: 100x20}
       - {series: leat_disk_full_waits_total, values: 0+1x20}
@@ -73,6 +69,7 @@ tests:
       - {series: 'leat_cluster_degraded_links{cause="flapping"}', values: 1x20}
       - {series: 'leat_cluster_degraded_links{cause="limited"}', values: 1x20}
       - {series: 'leat_cluster_slow_logs{cause="disk"}', values: 3x20}
+      - {series: 'leat_cluster_problems{problem="certificate"}', values: 1x20}
       - {series: leat_disk_slow, values: 1x20}
       - {series: leat_cluster_crowded_logs, values: 1x20}
       - {series: leat_uncompacted_partitions, values: 1x20}
@@ -88,7 +85,6 @@ tests:
           - {labels: '{alertname="LeatCorruptionFound"}', value: 1}
           - {labels: '{alertname="LeatPossibleDataLoss"}', value: 1}
           - {labels: '{alertname="LeatFrequentElections"}', value: 1}
-          - {labels: '{alertname="LeatFollowerLagging"}', value: 1}
           - {labels: '{alertname="LeatSlowDisk"}', value: 1}
           - {labels: '{alertname="LeatSpaceLow"}', value: 1}
           - {labels: '{alertname="LeatDiskFull"}', value: 1}
@@ -103,7 +99,7 @@ tests:
           - {labels: '{alertname="LeatLinkFlapping"}', value: 1}
           - {labels: '{alertname="LeatLinkLimited"}', value: 1}
           - {labels: '{alertname="LeatCommitsSlow"}', value: 1}
-          - {labels: '{alertname="LeatDiskSlowerThanOthers"}', value: 1}
+          - {labels: '{alertname="LeatClusterProblem"}', value: 1}
           - {labels: '{alertname="LeatRackCrowded"}', value: 1}
           - {labels: '{alertname="LeatCompactionOverdue"}', value: 1}
   - name: services

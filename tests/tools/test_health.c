@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What leat health prints and returns for warnings. This test is its node, which has one prepared
- * cluster view for each look, and the rest of the leat command.
+ * What leat health prints and returns, and a service's state. This test is its node, which has one
+ * prepared cluster view for each look, and the rest of the leat command.
  */
 #include <sys/mman.h>
 #include <time.h>
 
 #include "../unit_test.h"
 #include "common/leat_view.h"
+#include "health/service.h"
 #include "node/health_compaction.h"
 #include "service/commands.h"
 #include "standby/presence.h"
@@ -49,6 +50,8 @@ void cli_compaction_health_put(const cJSON *finding, FILE *out) {}
 int cli_service_health(const struct cli_common *common, const cJSON *view, cJSON *report) { return CLI_OK; }
 void cli_service_health_print(const cJSON *report) {}
 void standby_presence_warn(cJSON *warnings, const cJSON *view) {}
+int survey_take(struct survey *survey, const char *socket, const struct listed_service *service, uint64_t timeout_ns) { memset(survey, 0, sizeof(*survey)); return LEAT_OK; }
+const char *const store_suffixes[STORE_LOGS] = {".in", ".out", ".snap", ".ctl"};
 /* NOLINTEND(misc-unused-parameters,readability-non-const-parameter) */
 /* clang-format on */
 
@@ -82,7 +85,7 @@ static int set_up(void **state)
     (void)state;
     views[0] = json("{'node_id': 1, 'nodes': [], 'logs': []}");
     for (int id = 1; id <= 3; id++) {
-        cJSON *node = json("{'state': 'active', 'up': true, 'known_ns': 60000000000}");
+        cJSON *node = json("{'state': 'active', 'up': true}");
         cJSON_AddNumberToObject(node, "id", id);
         cJSON_AddItemToArray(cJSON_GetObjectItem(views[0], "nodes"), node);
     }
@@ -122,13 +125,12 @@ static int health(const char *options)
     return exit_code;
 }
 
-static void expect_warnings(const char *lines)
+static void expect_problems(const char *lines)
 {
-    assert_int_equal(health("--strict"), lines[0] ? CLI_FAILED : CLI_OK);
-    assert_string_equal(output, lines[0] ? lines : HEALTHY);
-    assert_int_equal(health(""), CLI_OK);
-    assert_memory_equal(output, lines, strlen(lines));
-    assert_string_equal(output + strlen(lines), HEALTHY);
+    for (int is_strict = 0; is_strict < 2; is_strict++) {
+        assert_int_equal(health(is_strict ? "--strict" : ""), lines[0] ? CLI_FAILED : CLI_OK);
+        assert_string_equal(output, lines[0] ? lines : HEALTHY);
+    }
 }
 
 /* ---- tests ---- */
@@ -136,7 +138,7 @@ static void expect_warnings(const char *lines)
 static void logs_with_one_cause_share_a_line(void **state)
 {
     (void)state;
-    expect_warnings("");
+    expect_problems("");
     set(row(0, "nodes", 1), "disk_slow", "true");
     set(row(0, "nodes", 1), "disk_write_ns", "600000000");
     set(row(0, "nodes", 1), "disk_steady", "true");
@@ -147,57 +149,44 @@ static void logs_with_one_cause_share_a_line(void **state)
             id == 7   ? "{'cause': 'link', 'nodes': [1, 3], 'steady': true, 'commit_ns': 50000000}"
             : id == 9 ? "{'cause': 'disk', 'nodes': [2], 'steady': true, 'commit_ns': 650000000}"
                       : "{'cause': 'disk', 'nodes': [2], 'steady': true, 'commit_ns': 600000000}");
-    expect_warnings(
-        "slow-disk         warning: node 2: a write takes 600 ms\n"
-        "late-link         warning: between nodes 1 and 3: its round trip has grown\n"
-        "flapping-link     warning: between nodes 2 and 3: it fails again and again\n"
-        "limited-link      warning: between nodes 2 and 3: it loses datagrams under load\n"
-        "slow-commits      warning: log 999, a, and 997 more: the slowest takes about 650 ms, "
+    expect_problems(
+        "slow-disk         node 2: a write takes 600 ms\n"
+        "late-link         between nodes 1 and 3: its round trip has grown\n"
+        "flapping-link     between nodes 2 and 3: it fails again and again\n"
+        "limited-link      between nodes 2 and 3: it loses datagrams under load\n"
+        "slow-commits      log 999, a, and 997 more: the slowest takes about 650 ms, "
         "mostly because of the disk of node 2\n"
-        "slow-commits      warning: log 7, a: a commit takes about 50.0 ms, mostly because of the "
+        "slow-commits      log 7, a: a commit takes about 50.0 ms, mostly because of the "
         "link between nodes 1 and 3\n");
     assert_int_equal(looks, 1);
-    for (int is_strict = 0; is_strict < 2; is_strict++) {
-        assert_int_equal(health(is_strict ? "--json --strict" : "--json"), is_strict);
-        cJSON *report = cJSON_Parse(output);
-        const cJSON *slow = cJSON_GetArrayItem(cJSON_GetObjectItem(report, "warnings"), 4);
-        assert_int_equal(cJSON_IsTrue(cJSON_GetObjectItem(report, "healthy")), !is_strict);
-        assert_int_equal(cJSON_GetArraySize(cJSON_GetObjectItem(slow, "logs")), 998);
-        assert_int_equal(cli_json_number(slow, "commit_ns"), 650000000);
-        assert_string_equal(cli_json_string(slow, "cause"), "disk");
-        cJSON_Delete(report);
-    }
+    assert_int_equal(health("--json"), CLI_FAILED);
+    cJSON *report = cJSON_Parse(output);
+    const cJSON *slow = cJSON_GetArrayItem(cJSON_GetObjectItem(report, "warnings"), 4);
+    assert_true(cJSON_IsFalse(cJSON_GetObjectItem(report, "healthy")));
+    assert_int_equal(cJSON_GetArraySize(cJSON_GetObjectItem(slow, "logs")), 998);
+    assert_int_equal(cli_json_number(slow, "commit_ns"), 650000000);
+    assert_string_equal(cli_json_string(slow, "cause"), "disk");
+    assert_non_null(strstr(cli_json_string(slow, "text"), "the disk of node 2"));
+    cJSON_Delete(report);
 }
 
 static void a_time_that_hides_the_fault_is_not_given(void **state)
 {
     (void)state;
-    for (int place = 1; place < 3; place++) {
-        set(row(0, "nodes", place), "disk_slow", "true");
-        set(row(0, "nodes", place), "disk_write_ns", "3600000");
-    }
-    set(row(0, "nodes", 2), "disk_stalls", "true");
+    set(row(0, "nodes", 1), "disk_slow", "true");
+    set(row(0, "nodes", 1), "disk_write_ns", "3600000");
     set(row(0, "logs", 7), "slow_commits",
         "{'cause': 'link', 'nodes': [1, 3], 'steady': false, 'commit_ns': 2400000}");
-    expect_warnings("slow-disk         warning: node 2: its writes were slow a moment ago\n"
-                    "slow-disk         warning: node 3: its writes stall again and again\n"
-                    "slow-commits      warning: log 7, a: commits are held up at times, mostly "
-                    "because of the link between nodes 1 and 3\n");
+    set(row(0, "logs", 8), "slow_commits",
+        "{'cause': 'unknown', 'nodes': [1], 'steady': false, 'commit_ns': 500000000}");
+    expect_problems("slow-disk         node 2: many of its recent writes were slow\n"
+                    "slow-commits      log 7, a: commits are held up at times, mostly "
+                    "because of the link between nodes 1 and 3\n"
+                    "slow-commits      log 8, a: commits are held up at times; see the load, disk "
+                    "and links of the leader, node 1\n");
 }
 
-static void a_good_look_does_not_hide_a_bad_one(void **state)
-{
-    (void)state;
-    set(views[0], "bad_links", "[{'nodes': [1, 2], 'cut': true, 'lossy': true}]");
-    set(row(0, "logs", 4), "stalled", "true");
-    set(row(0, "logs", 5), "stalled", "true");
-    expect_warnings("brief-link-fault  warning: between nodes 1 and 2: it failed a moment ago\n"
-                    "brief-stall       warning: log 5, a, and 1 more: its appends did not commit a "
-                    "moment ago\n");
-    assert_int_equal(looks, 2);
-}
-
-static void a_lasting_fault_is_only_a_problem(void **state)
+static void a_lasting_fault_is_a_problem(void **state)
 {
     (void)state;
     for (unsigned look = 0; look < 2; look++) {
@@ -209,17 +198,49 @@ static void a_lasting_fault_is_only_a_problem(void **state)
                                 "stalled           log 4, a: its appends do not commit\n");
 }
 
-static void a_start_or_a_new_log_is_waited_out(void **state)
+static void a_start_or_a_handover_is_waited_out(void **state)
 {
     (void)state;
     set(row(0, "logs", 9), "behind", "[3]");
-    expect_warnings("");
-    set(row(0, "nodes", 1), "known_ns", "300000000");
-    set(views[0], "bad_links", "[{'nodes': [1, 2], 'cut': true}]");
     set(row(0, "logs", 4), "stalled", "true");
-    expect_warnings("");
-    set(views[0], "bad_links", "[{'nodes': [1, 2], 'cut': true}, {'nodes': [1, 3], 'cut': true}]");
-    expect_warnings("brief-link-fault  warning: between nodes 1 and 3: it failed a moment ago\n");
+    set(row(0, "logs", 5), "leader", "0");
+    set(views[0], "bad_links", "[{'nodes': [1, 2], 'cut': true}]");
+    expect_problems("");
+    assert_int_equal(looks, 2);
+}
+
+static void a_certificate_is_named_if_its_node_is_needed(void **state)
+{
+    (void)state;
+    set(views[0], "refusals", "[{'node': 9, 'cause': 'rejected'}]"); /* it has left */
+    expect_problems("");
+    set(views[0], "recovering", "[1, 9]");
+    expect_problems(
+        "certificate       node 9: it refuses this node's certificate; its log says why\n");
+}
+
+static void expect_stall(const char *text)
+{
+    static const struct listed_service service = {
+        .name = "s", .logs = {{.log = 2}, {.log = 3}, {.log = 4}, {.log = 5}}};
+    static struct survey survey;
+    cJSON *report = health_judge(views[0]);
+    assert_int_equal(health_survey(&survey, NULL, &service, report, 0), LEAT_OK);
+    assert_string_equal(survey.problems[PROBLEM_STALLED], text);
+    cJSON_Delete(report);
+}
+
+static void a_service_stalls_with_the_logs_that_its_calls_need(void **state)
+{
+    (void)state;
+    set(row(0, "logs", 4), "leader", "0");
+    set(row(0, "logs", 6), "stalled", "true");
+    set(row(0, "nodes", 0), "disk_full", "true");
+    expect_stall("");
+    set(row(0, "logs", 3), "leader", "0");
+    expect_stall("s.out is leaderless: see leat health");
+    set(row(0, "nodes", 1), "disk_full", "true");
+    expect_stall("s.in is stalled: see leat health");
 }
 
 static void another_client_node_is_not_counted(void **state)
@@ -228,7 +249,7 @@ static void another_client_node_is_not_counted(void **state)
     set(row(0, "nodes", 2), "client", "true");
     set(row(0, "nodes", 2), "disk_slow", "true");
     set(views[0], "degraded_links", "[{'nodes': [1, 3], 'flapping': true}]");
-    expect_warnings("");
+    expect_problems("");
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -236,9 +257,13 @@ static void another_client_node_is_not_counted(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(logs_with_one_cause_share_a_line),   TEST(a_good_look_does_not_hide_a_bad_one),
-        TEST(a_lasting_fault_is_only_a_problem),  TEST(a_start_or_a_new_log_is_waited_out),
-        TEST(another_client_node_is_not_counted), TEST(a_time_that_hides_the_fault_is_not_given),
+        TEST(logs_with_one_cause_share_a_line),
+        TEST(a_certificate_is_named_if_its_node_is_needed),
+        TEST(a_service_stalls_with_the_logs_that_its_calls_need),
+        TEST(a_lasting_fault_is_a_problem),
+        TEST(a_start_or_a_handover_is_waited_out),
+        TEST(another_client_node_is_not_counted),
+        TEST(a_time_that_hides_the_fault_is_not_given),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,7 +9,7 @@
 
 #include "../unit_test.h"
 #include "node/health_compaction.h"
-#include "node/leat_health.h"
+#include "health/health.h"
 #include "top/top.h"
 
 static _Atomic uint64_t now_ns = 1000 * SECOND;
@@ -82,9 +82,9 @@ int leat_json_ask(int (*ask)(const char *, char **), const char *socket, cJSON *
 
 /* ---- the rest of the model ---- */
 
-void top_readers_ask(struct top_model *model)
+void top_readers_ask(struct top_model *model, const cJSON *report)
 {
-    (void)model;
+    (void)model, (void)report;
     now_ns += node.readers_ns;
     node.readers_ns = 0;
 }
@@ -126,7 +126,7 @@ int client_status_with_leaders(const char *socket, char **ret_json) { return LEA
 const char *leat_error_text(int error) { return "failed"; }
 bool cli_view_is_outdated(const cJSON *view) { return false; }
 const cJSON *cli_view_logs(const cJSON *view) { return NULL; }
-cJSON *cli_health_report(const cJSON *view) { return cJSON_CreateObject(); }
+cJSON *health_judge(const cJSON *view) { return cJSON_CreateObject(); }
 void cli_compaction_health(const struct cli_common *common, const cJSON *view, cJSON *report) {}
 int top_table_read(struct top_table *table, const char *socket) { return LEAT_OK; }
 struct top_log *top_table_log(const struct top_table *table, uint64_t id) { return NULL; }

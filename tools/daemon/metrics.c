@@ -11,6 +11,7 @@
 
 #include "base/system/http.h"
 #include "daemon.h"
+#include "health/health.h"
 #include "leat/leat.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -29,7 +30,7 @@ static const struct metric node_metrics[] = {
     {"leat_draining", NULL, "draining", "1 while the node shuts down."},
     {"leat_disk_full", NULL, "disk_full", "1 if the disk has no space for the next segment of a log."},
     {"leat_disk_stuck", NULL, "disk_stuck", "1 if a write has been in flight for seconds."},
-    {"leat_disk_slow", NULL, "disk_slow", "1 if writes take much longer than on another node."},
+    {"leat_disk_slow", NULL, "disk_slow", "1 while leat health reports slow-disk for this node."},
     {"leat_clients", NULL, "clients", "Clients attached to the node's workers."},
     {"leat_worker_passes_total", NULL, "passes", "Passes of the workers' loops."},
     {"leat_worker_busy_passes_total", NULL, "busy_passes", "Passes that found work."},
@@ -282,100 +283,105 @@ static void put_logs(FILE *out, const cJSON *logs)
 
 /* ---- the cluster, as this node sees it ---- */
 
-/* Of the nodes in that array of the log. */
-static int replicas_up(const cJSON *view, const cJSON *log, const char *name)
+static void put_problems(FILE *out, const cJSON *report)
 {
-    const cJSON *replica;
-    const cJSON *node;
-    int count = 0;
-    cJSON_ArrayForEach(replica, member(log, name))
-    {
-        cJSON_ArrayForEach(node, member(view, "nodes")) count +=
-            number(node, "id") == replica->valuedouble && number(node, "up") != 0;
-    }
-    return count;
-}
-
-static void put_bad_links(FILE *out, const cJSON *view)
-{
-    static const char *const causes[] = {"cut", "slow", "lossy", "small_mtu"};
-    leat_metric_family(out, "leat_cluster_bad_links",
-                       "Links between two running nodes that have this fault.");
-    for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++) {
-        const cJSON *link;
-        int count = 0;
-        cJSON_ArrayForEach(link, member(view, "bad_links")) count += number(link, causes[i]) != 0;
-        put_sample(out, "leat_cluster_bad_links", LABELS("cause", causes[i]), count);
+    leat_metric_family(out, "leat_cluster_problems", "Lines of leat health with this problem.");
+    for (enum health_problem problem = 0; problem < HEALTH_PROBLEMS; problem++) {
+        if (problem != HEALTH_UNCOMPACTED)
+            put_sample(out, "leat_cluster_problems", LABELS("problem", health_kinds[problem].word),
+                       health_count(report, problem));
     }
 }
 
-static void put_degraded_links(FILE *out, const cJSON *view)
+static void put_link_problems(FILE *out, const cJSON *report, const char *name,
+                              enum health_problem first, enum health_problem last)
 {
-    static const char *const causes[] = {"late", "flapping", "limited"};
-    leat_metric_family(out, "leat_cluster_degraded_links",
-                       "Links between two running nodes that have this warning.");
-    for (size_t i = 0; i < COUNT(causes); i++) {
-        const cJSON *link;
-        int count = 0;
-        cJSON_ArrayForEach(link, member(view, "degraded_links")) count +=
-            number(link, causes[i]) != 0;
-        put_sample(out, "leat_cluster_degraded_links", LABELS("cause", causes[i]), count);
-    }
+    leat_metric_family(out, name, "Links for which leat health reports this fault.");
+    for (enum health_problem problem = first; problem <= last; problem++)
+        put_sample(out, name, LABELS("cause", health_kinds[problem].link_cause),
+                   health_count(report, problem));
 }
 
-static void put_slow_logs(FILE *out, const cJSON *view)
+static void put_slow_logs(FILE *out, const cJSON *report)
 {
-    static const char *const causes[] = {"disk", "link"};
+    static const char *const causes[] = {"disk", "link", "unknown"};
     leat_metric_family(out, "leat_cluster_slow_logs",
-                       "Logs whose commits are delayed, mostly by a bad disk or a bad link.");
+                       "Logs whose commits are slow, by the largest cause.");
     for (size_t i = 0; i < COUNT(causes); i++) {
-        const cJSON *log;
-        int count = 0;
-        cJSON_ArrayForEach(log, member(view, "logs")) count +=
-            strcmp(text(member(log, "slow_commits"), "cause"), causes[i]) == 0;
+        double count = 0;
+        HEALTH_FOR_EACH(finding, report, HEALTH_SLOW_COMMITS)
+        {
+            if (strcmp(text(finding, "cause"), causes[i]) == 0)
+                count += (double)leat_json_number(finding, "log_count");
+        }
         put_sample(out, "leat_cluster_slow_logs", LABELS("cause", causes[i]), count);
     }
 }
 
-static void put_cluster(FILE *out, const cJSON *view)
+static void put_gauge(FILE *out, const char *name, const char *help, double value)
+{
+    leat_metric_family(out, name, help);
+    put_sample(out, name, NULL, value);
+}
+
+static void put_cluster(FILE *out, const cJSON *view, const cJSON *report)
 {
     const cJSON *item;
     char id[16];
+    int moving_count = 0;
     leat_metric_family(out, "leat_cluster_node_up", "1 if this node hears that node.");
     cJSON_ArrayForEach(item, member(view, "nodes"))
         put_sample(out, "leat_cluster_node_up",
                    LABELS("node", id_text(item, "id", id), "rack", text(item, "rack"), "state",
                           number(item, "client") != 0 ? "client" : text(item, "state")),
                    number(item, "up"));
-    put_bad_links(out, view);
-    put_degraded_links(out, view);
-    put_slow_logs(out, view);
-    int short_count = 0;
-    int moving_count = 0;
-    int behind_count = 0;
-    int crowded_count = 0;
-    cJSON_ArrayForEach(item, member(view, "logs"))
+    put_problems(out, report);
+    put_link_problems(out, report, "leat_cluster_bad_links", HEALTH_CUT_LINK, HEALTH_SMALL_MTU);
+    put_link_problems(out, report, "leat_cluster_degraded_links", HEALTH_LATE_LINK,
+                      HEALTH_LIMITED_LINK);
+    put_slow_logs(out, report);
+    cJSON_ArrayForEach(item, member(view, "logs")) moving_count += number(item, "moving") != 0;
+    put_gauge(out, "leat_cluster_logs", "Logs in the catalogue.",
+              cJSON_GetArraySize(member(view, "logs")));
+    put_gauge(out, "leat_cluster_under_replicated_logs",
+              "Logs with fewer replicas on running nodes than they should have.",
+              health_count(report, HEALTH_UNDER_REPLICATED));
+    put_gauge(out, "leat_cluster_moving_logs", "Logs whose replicas are being moved or rebuilt.",
+              moving_count);
+    put_gauge(out, "leat_cluster_behind_logs",
+              "Logs with a replica that is behind on a running node.",
+              health_count(report, HEALTH_BEHIND));
+    put_gauge(out, "leat_cluster_crowded_logs", "Logs whose replicas share a rack without need.",
+              health_count(report, HEALTH_CROWDED));
+}
+
+/* Sets a flag of the log if this node leads it. `*cursor` walks the status' logs by rising id. */
+static void led_log_mark(cJSON **cursor, double id, const char *flag)
+{
+    while (*cursor && number(*cursor, "log") < id)
+        *cursor = (*cursor)->next;
+    if (!*cursor || number(*cursor, "log") != id || strcmp(text(*cursor, "role"), "leader") != 0)
+        return;
+    cJSON_DeleteItemFromObjectCaseSensitive(*cursor, flag);
+    cJSON_AddTrueToObject(*cursor, flag);
+}
+
+/* A leader answers for what the report says about its logs' commits. */
+static void led_logs_mark(cJSON *status, const cJSON *report)
+{
+    cJSON *first = cJSON_GetArrayItem(member(status, "logs"), 0);
+    cJSON *cursor = first;
+    const cJSON *id;
+    HEALTH_FOR_EACH(finding, report, HEALTH_STALLED)
     {
-        short_count +=
-            replicas_up(view, item, "replicas") < cJSON_GetArraySize(member(item, "replicas"));
-        moving_count += number(item, "moving") != 0;
-        behind_count += replicas_up(view, item, "behind") > 0;
-        crowded_count += number(item, "crowded") != 0;
+        led_log_mark(&cursor, (double)leat_json_number(finding, "log"), "stalled");
     }
-    leat_metric_family(out, "leat_cluster_logs", "Logs in the catalogue.");
-    put_sample(out, "leat_cluster_logs", NULL, cJSON_GetArraySize(member(view, "logs")));
-    leat_metric_family(out, "leat_cluster_under_replicated_logs",
-                       "Logs with a replica on a node that is down.");
-    put_sample(out, "leat_cluster_under_replicated_logs", NULL, short_count);
-    leat_metric_family(out, "leat_cluster_moving_logs",
-                       "Logs whose replicas are being moved or rebuilt.");
-    put_sample(out, "leat_cluster_moving_logs", NULL, moving_count);
-    leat_metric_family(out, "leat_cluster_behind_logs",
-                       "Logs with a replica that is behind on a running node.");
-    put_sample(out, "leat_cluster_behind_logs", NULL, behind_count);
-    leat_metric_family(out, "leat_cluster_crowded_logs",
-                       "Logs whose replicas share a rack without need.");
-    put_sample(out, "leat_cluster_crowded_logs", NULL, crowded_count);
+    HEALTH_FOR_EACH(finding, report, HEALTH_SLOW_COMMITS)
+    {
+        cursor = first;
+        cJSON_ArrayForEach(id, member(finding, "logs"))
+            led_log_mark(&cursor, id->valuedouble, "slow_commits");
+    }
 }
 
 /* A log that is being created or deleted has no name, and would repeat another's labels. */
@@ -396,6 +402,8 @@ static bool metrics_write(const void *context, FILE *out)
     cJSON *view = status ? ask(leat_cluster_status, config->socket, out) : NULL;
     bool has_answers = view != NULL;
     if (has_answers) {
+        cJSON *report = health_judge(view);
+        led_logs_mark(status, report);
         drop_unnamed(cJSON_GetObjectItemCaseSensitive(status, "logs"));
         put_node(out, status, view);
         put_links(out, member(status, "peers"));
@@ -404,7 +412,8 @@ static bool metrics_write(const void *context, FILE *out)
         put_space(out, config, "leat_filesystem_size_bytes", true);
         put_space(out, config, "leat_filesystem_free_bytes", false);
         put_logs(out, member(status, "logs"));
-        put_cluster(out, view);
+        put_cluster(out, view, report);
+        cJSON_Delete(report);
         leat_metric(out, "leat", "uncompacted_partitions",
                     "Partitions led here whose compaction is overdue, as of the last scrape.",
                     compaction_overdue(config));
@@ -426,6 +435,8 @@ static const char *replica_problem(const cJSON *log)
         return "has no leader";
     if (number(log, "stalled") != 0)
         return "does not commit";
+    if (number(log, "slow_commits") != 0)
+        return "commits slowly";
     return number(log, "behind") != 0 ? "is behind on this node" : NULL;
 }
 
@@ -437,6 +448,7 @@ static int put_node_problems(FILE *out, const cJSON *status)
         {"draining", "the node is shutting down"},
         {"disk_full", "the disk is full"},
         {"disk_stuck", "the disk is stuck"},
+        {"disk_slow", "the disk is slow"},
     };
     int count = 0;
     for (size_t i = 0; i < COUNT(problems); i++) {
@@ -499,6 +511,9 @@ static bool health_write(const void *context, FILE *out)
     const struct leat_config *config = context;
     cJSON *view = ask(leat_cluster_status, config->socket, out);
     cJSON *status = view ? ask(leat_status, config->socket, out) : NULL;
+    cJSON *report = health_judge(view);
+    led_logs_mark(status, report);
+    cJSON_Delete(report);
     int count = status ? put_node_problems(out, status) : 1;
     count += put_replica_problems(out, status);
     count += status ? put_missing_replicas(out, status, view) : 0;

@@ -387,6 +387,7 @@ enum leat_wire_replica_flag {
     LEAT_REPLICA_UNSTORED = 32,     /* the sender leads the log, and its uploads are late */
     LEAT_REPLICA_OBJECTS_LOST = 64, /* likewise, and the object store lacks segments of it */
     LEAT_REPLICA_UNCERTAIN = 128,   /* the sender's own may have lost its newest appends (U1) */
+    LEAT_REPLICA_SLOW = 256,        /* the sender leads the log, and its commits keep being slow */
 };
 
 struct leat_wire_replica {
@@ -404,8 +405,8 @@ enum leat_wire_disk_flag {
     LEAT_DISK_STUCK = 2,   /* a write has been in flight for seconds */
     LEAT_DISK_DAMAGED = 4, /* some replica on it is damaged or has diverged */
     LEAT_DISK_SLOW = 8,    /* its writes take much longer than they did, or than another node's */
-    LEAT_DISK_LAGS = 16,   /* they take much longer than another node's, whatever the timers */
-    LEAT_DISK_STALLS = 32, /* they have stalled more than once of late */
+    LEAT_DISK_LAGS = 16,   /* they keep being slow, whatever the timers: health names it */
+    LEAT_DISK_STALLS = 32, /* likewise; only release 0.6 sends it */
 };
 
 #define LEAT_DISK_SYMPTOMS (LEAT_DISK_LAGS | LEAT_DISK_STALLS)

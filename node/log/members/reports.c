@@ -51,6 +51,8 @@ static uint32_t report_leader_flags(const struct node_log *log)
         (log->core.commit_d < log->chain.position &&
          log->env->now_ns - log->leading.commit_moved_ns > REPORTS_LATE_NS))
         flags |= LEAT_REPLICA_STALLED;
+    if (verdict_delays_last(&log->leading.delays, log->env->now_ns))
+        flags |= LEAT_REPLICA_SLOW;
     if (log->parts.are_present &&
         leat_parts_position(parts, parts->oldest_undecided) < log->samples.due_pos)
         flags |= LEAT_REPLICA_LOCKED;

@@ -44,17 +44,6 @@ static void usage_end_round(struct usage_worker *own)
     own->round_has_damage = false;
 }
 
-static uint32_t usage_symptoms(const struct log_table *logs, struct usage_worker *own)
-{
-    const struct peer_table *peers = logs->peers;
-    uint32_t others_us[LEAT_PORT_PEERS_MAX];
-    for (unsigned i = 0; i < peers->count; i++) {
-        const struct monitor_report *report = monitor_report_of(peers, &peers->all[i]);
-        others_us[i] = report && !peers->all[i].is_client ? report->figures.write_us : 0;
-    }
-    return symptoms_take(&own->symptoms, logs->env, others_us, peers->count);
-}
-
 static void usage_measure(struct log_table *logs)
 {
     struct usage_worker *own = &logs->usage->workers[logs->env->number];
@@ -62,12 +51,13 @@ static void usage_measure(struct log_table *logs)
     logs->env->disk.segment_bytes = own->segment_bytes;
     verdict_renew(logs->env);
     uint32_t verdict = logs->env->disk.flags;
-    uint32_t symptoms = usage_symptoms(logs, own);
+    bool lags = verdict_delays_last(&logs->env->disk.delays, logs->env->now_ns);
     atomic_store_explicit(&own->flags,
                           (verdict & LEAT_FITNESS_DISK_FULL ? LEAT_DISK_FULL : 0U) |
                               (verdict & LEAT_FITNESS_DISK_STUCK ? LEAT_DISK_STUCK : 0U) |
                               (verdict & LEAT_FITNESS_DISK_SLOW ? LEAT_DISK_SLOW : 0U) |
-                              (own->has_damage ? LEAT_DISK_DAMAGED : 0U) | symptoms,
+                              (own->has_damage ? LEAT_DISK_DAMAGED : 0U) |
+                              (lags ? LEAT_DISK_LAGS : 0U),
                           memory_order_relaxed);
 }
 

@@ -13,7 +13,6 @@
 
 #include "log.h"
 #include "placement.h"
-#include "symptoms.h"
 
 struct node_disk {
     bool is_known;   /* the sizes are set */
@@ -38,7 +37,6 @@ struct usage_worker {
     uint64_t segment_bytes;            /* the largest of its logs, as of the last round, */
     uint64_t round_segment_bytes;      /* and so far in this one */
     bool has_damage, round_has_damage; /* likewise */
-    struct disk_symptoms symptoms;
 };
 
 struct usage_node {

@@ -10,7 +10,7 @@ import links
 from cluster import check, run_tests
 from members import Load, address, ask, conclude, healthy, lead, run, settings, until
 from test_encryption import start as start_encrypted
-from test_health import problems, warnings
+from test_health import problems, slowness
 from test_metrics import samples
 from test_metrics import start as start_with_metrics
 
@@ -45,7 +45,8 @@ def cut_link(cluster):
         low, high = sorted([host.id, leader.id])
         check(f"between nodes {low} and {high}".encode() in run(third, "health", code=1).stdout, "the table")
         check(samples(hosts[third.id])['leat_cluster_bad_links{cause="cut"}'] == 1, "the metric")
-        check(f"through node {third.id}".encode() in run(host, "status").stdout, "the status")
+        status = run(host, "status").stdout.decode()
+        check(f"through node {third.id}" in status and f"node {leader.id}  up, cut-link" in status, status)
         until(lambda: f" via {third.id} ".encode() in run(host, "top", "--interval", "100ms").stdout, "top's relay")
         until(lambda: (leader.id, third.id, None) in [(node["id"], node["relay"], node["loss_percent"])
                                                       for node in ask(host, "top", "--interval", "100ms")["nodes"]],
@@ -121,7 +122,7 @@ def slow_port(cluster):
 
 
 def flapping_link(cluster):
-    """The warning outlasts the outages, so that one check sees it."""
+    """The problem outlasts the outages, so that one check sees it."""
     leader, hosts = start_with_metrics(cluster)
     host, third = (node for node in cluster.nodes if node is not leader)
     ends = sorted([host.id, leader.id])
@@ -131,9 +132,9 @@ def flapping_link(cluster):
         time.sleep(0.7)  # the fault's length
         links.mend()
         time.sleep(1)
-        return ends in [row["nodes"] for row in warnings(third, "flapping-link")]
-    until(is_named_after_an_outage, "health to warn of the link")
-    check(b"flapping-link " in run(third, "health", "--strict", code=1).stdout, "--strict")
+        return ends in [row["nodes"] for row in slowness(third, "flapping-link")]
+    until(is_named_after_an_outage, "health to name the link")
+    check(b"flapping-link " in run(third, "health", code=1).stdout, "the table")
     metrics = samples(hosts[third.id])
     check(metrics['leat_cluster_degraded_links{cause="flapping"}'] == 1 and
           metrics['leat_cluster_bad_links{cause="cut"}'] == 0, "the metrics")
@@ -148,8 +149,8 @@ def limited_link(cluster):
         links.send_singly()
         links.drop(f"ip saddr {address(cluster, leader.id)} ip daddr {address(cluster, host.id)} "
                    "limit rate over 300 kbytes/second")
-        until(lambda: sorted([host.id, leader.id]) in [row["nodes"] for row in warnings(third, "limited-link")],
-              "health to warn of the link")
+        until(lambda: sorted([host.id, leader.id]) in [row["nodes"] for row in slowness(third, "limited-link")],
+              "health to name the link")
     finally:
         links.drop_nothing()
     load.stop()
@@ -164,8 +165,8 @@ TESTS = [
     ("a leader with a lossy port hands over", lossy_port, settings(balance_after="60s") | QUICK),
     ("a leader behind a small MTU hands over", small_mtu, settings(balance_after="60s")),
     ("a leader with a slow port hands over", slow_port, settings(balance_after="60s")),
-    ("a flapping link is a warning", flapping_link, settings()),
-    ("a link with a rate limit is a warning", limited_link, settings()),
+    ("a flapping link fails health", flapping_link, settings()),
+    ("a link with a rate limit fails health", limited_link, settings()),
 ]
 
 if __name__ == "__main__":

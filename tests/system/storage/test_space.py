@@ -62,6 +62,7 @@ def all_disks_are_full(cluster, is_leader_first=False):
         check(b"stalled           log 1, default: 0 replicas can write" in run(leader, "health", code=1).stdout,
               "the table")
         check(samples(hosts[leader.id])["leat_disk_full"] == 1, "the metric")
+        until(lambda: any(samples(host)['leat_log_stalled{log="catalogue"}'] for host in hosts.values()), "an idle log")
 
         # A leader that is elected while a majority is full may answer no tail query (docs/internals/edge-cases.md).
         if cluster.leader() is last_leader:

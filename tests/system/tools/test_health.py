@@ -3,7 +3,9 @@
 """leat health and /health fail when a log takes no appends or lacks its redundancy, and changes that would end a
 quorum are refused. test_space.py has the causes that need disks of their own."""
 import os
+import signal
 import sys
+import time
 
 import folders  # noqa: F401
 from cluster import CALM, check, run_tests
@@ -20,17 +22,15 @@ from faultcalls import FaultCalls  # noqa: E402
 
 
 def problems(node):
-    """The report's arrays of problems that are not empty. The exit code must agree with them."""
+    """The report's arrays that are not empty. The verdict must agree with them."""
     report = ask(node, "health", code=None)
-    found = {name: rows for name, rows in report.items() if name not in ("healthy", "warnings") and rows}
+    found = {name: rows for name, rows in report.items() if name != "healthy" and rows}
     check(report["healthy"] == (not found), f"the report contradicts itself: {report}")
     return found
 
 
-def warnings(node, word):
-    """Those of that name, from a check that finds no problem. Only --strict may fail because of them."""
-    report = ask(node, "health", code=None)
-    return [row for row in report["warnings"] if row["warning"] == word and report["healthy"]]
+def slowness(node, word):
+    return [row for row in problems(node).get("warnings", []) if row["warning"] == word]
 
 
 def start_with_fault_calls(cluster):
@@ -45,19 +45,20 @@ def slow_disks(cluster):
     one, two = (node for node in cluster.nodes if node is not leader)
     load = Load([leader], rate=100)
     calls[one].set(refuse_share=995000)  # a write takes 200 ms on average
-    until(lambda: [one.id] in [row["nodes"] for row in warnings(leader, "slow-disk")], "the first disk")
+    until(lambda: [one.id] in [row["nodes"] for row in slowness(leader, "slow-disk")], "the first disk")
     calls[two].set(refuse_share=995000)
-    until(lambda: [row for row in warnings(leader, "slow-commits") if 1 in row["logs"] and row["cause"] == "disk" and
+    until(lambda: [row for row in slowness(leader, "slow-commits") if 1 in row["logs"] and row["cause"] == "disk" and
                    row["nodes"] in ([one.id], [two.id]) and row["commit_ns"] > 50e6], "slow commits")
-    until(lambda: b"slow-disk " in (done := run(leader, "health", "--strict", code=None)).stdout and
-          done.returncode == 1 and b"healthy" not in done.stdout, "--strict to fail")
+    check(b"slow-disk " in run(leader, "health", code=1).stdout, "the table")
+    check(b"slow-disk" in run(leader, "status").stdout, "the status")
     until(lambda: samples(hosts[one.id])["leat_disk_slow"] == 1, "the disk's metric")
+    check("the disk is slow" in get(hosts[one.id], "/health")[1], "/health")
     until(lambda: samples(hosts[leader.id])['leat_cluster_slow_logs{cause="disk"}'] > 0, "the logs' metric")
-    until(lambda: f"slow-disk         warning: node {one.id}".encode() in
-          run(leader, "top", "--interval", "100ms").stdout, "top's warning")
+    until(lambda: f"slow-disk         node {one.id}".encode() in run(leader, "top", "--interval", "100ms").stdout,
+          "top's problem")
     for node in one, two:
         calls[node].clear()
-    until(lambda: run(leader, "health", "--strict", code=None).returncode == 0, "the warnings to end", 90)
+    healthy(leader)
     load.stop()
 
 
@@ -66,19 +67,38 @@ def stalling_disks(cluster):
     followers = [node for node in cluster.nodes if node is not leader]
     ids = [node.id for node in followers]
     load = Load([leader], rate=100)
-    for _ in range(2):
+
+    def are_named_after_a_stall():
         for node in followers:
             calls[node].set(refuse_share=1000000)
         until(lambda: all(node.answer()["disk_stuck"] for node in followers), "the stall")
         for node in followers:
             calls[node].clear()
-        until(lambda: not any(row["disk_stuck"] or (row["disk_slow"] and not row["disk_stalls"])
-                              for row in view(leader)["nodes"]), "the stall to end")
+        until(lambda: not any(row["disk_stuck"] or row["disk_steady"] for row in view(leader)["nodes"]),
+              "the stall to end")
         load.advances()
-    until(lambda: [row["nodes"][0] for row in warnings(leader, "slow-disk") if row["stalls"]] == ids, "both disks")
-    until(lambda: b"commits are held up at times, mostly because of the disk" in
-          run(leader, "health", "--strict", code=1).stdout, "the commits")
+        return [row["nodes"][0] for row in slowness(leader, "slow-disk") if row["stalls"]] == ids
+    until(are_named_after_a_stall, "both disks")
     check(samples(hosts[ids[0]])["leat_disk_slow"] == 1, "the disk's metric")
+    load.stop()
+
+
+def slow_commits_without_a_cause(cluster):
+    """The followers' hosts stand still again and again, for less than an election timeout."""
+    leader, hosts = start_with_metrics(cluster)
+    followers = [node for node in cluster.nodes if node is not leader]
+    load = Load([leader], rate=100)
+
+    def are_named_after_a_pause():
+        for number, seconds in (signal.SIGSTOP, 0.9), (signal.SIGCONT, 0.1):
+            for node in followers:
+                node.process.send_signal(number)
+            time.sleep(seconds)  # the fault's length
+        return any(1 in row["logs"] for row in slowness(followers[0], "slow-commits"))
+    until(are_named_after_a_pause, "a follower to know of the slow commits")
+    check(samples(hosts[leader.id])['leat_cluster_problems{problem="slow-commits"}'] > 0, "the metric")
+    check("(default) commits slowly" in get(hosts[leader.id], "/health")[1], "/health")
+    healthy(leader)
     load.stop()
 
 
@@ -137,6 +157,9 @@ def certificates_keep_the_quorum(cluster):
     run(one, "append", data=b"one\n")
 
     until(lambda: serials(one)[3] == 0, "node 3 to be locked out")
+    until(lambda: problems(one).get("certificates") == [{"node": 3, "cause": "revoked"}], "health to name the cause")
+    until(lambda: b"certificate       node 1: it refuses" in run(by_id(cluster, 3), "health", code=1).stdout,
+          "node 3 to name the cause")
     authority(cluster, "other")
     kept = ("ca.crt", "node2.crt", "node2.key")
     for name in kept:
@@ -145,6 +168,7 @@ def certificates_keep_the_quorum(cluster):
     two.stop()
     cluster.write_config(two, more="security: {ca: kept-ca.crt, certificate: kept-node2.crt, key: kept-node2.key}\n")
     two.start()
+    two.answer()
     run(two, "append", data=b"two\n")
     for name in kept:
         put(cluster, "kept-" + name, "other/" + name)
@@ -166,9 +190,10 @@ TESTS = [
     ("the spread over racks is restored after an outage", racks_are_restored,
      settings(5, racks="abcab", dead_after="1s", mirror_idle="200ms")),
     ("a pinned log stays in a crowded rack, and health reports it", pin_is_kept, settings(5, racks="abcab")),
-    ("slow disks and the commits that they delay are warnings", slow_disks, settings() | {"election": "[50ms, 100ms]"}),
+    ("slow disks and the commits that they delay fail health", slow_disks, settings() | {"election": "[50ms, 100ms]"}),
     ("disks are slow within an election timeout too", slow_disks, settings() | CALM),
-    ("disks that stall again and again are a warning between their stalls", stalling_disks, settings()),
+    ("disks that stall again and again fail health between their stalls", stalling_disks, settings()),
+    ("slow commits fail health, whatever their cause", slow_commits_without_a_cause, settings() | CALM),
     ("an undecided transaction blocks a log", undecided_transaction, settings()),
     ("a revocation or a CA that would end the quorum is refused", certificates_keep_the_quorum, settings()),
 ]

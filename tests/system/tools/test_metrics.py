@@ -93,6 +93,9 @@ def metrics_and_health(cluster):
     lag = f'leat_log_follower_lag_bytes{{log="default",follower="{others[0].id}"}}'
     until(lambda: samples(host)["leat_cluster_under_replicated_logs"] == 3, "under-replicated logs")
     check(samples(host)[lag] > 5000, "the dead follower's lag")
+    check(samples(host)['leat_cluster_problems{problem="down"}'] == 1, "the dead follower's problem")
+    status = run(leader, "status").stdout.decode()
+    check(f"node {others[0].id}  DOWN" in status and "\nhealth down, " in status, status)
     others[1].kill()
     until(lambda: "log 1 (default) has no leader" in get(host, "/health")[1], "a node without a leader")
     check(get(host, "/health")[0] == 503, "its status")

@@ -196,7 +196,7 @@ int cli_arguments(struct cli_common *common, const struct cli_option *options, s
 #define CLI_QUORUM_BYTES 256u
 
 /* Adds the ids of the log's replicas to a node's status, for cli_lacks_quorum(). */
-void cli_note_voters(const struct cli_common *common, uint32_t log, cJSON *root);
+void cli_note_voters(const cJSON *view, uint32_t log, cJSON *root);
 /* Does the node with this status reach too few voters? If so, `text` says which are missing. */
 bool cli_lacks_quorum(const cJSON *root, char text[CLI_QUORUM_BYTES]);
 /* Asks the node whether the log lacks a quorum or a leader. If so, `text` says that. */

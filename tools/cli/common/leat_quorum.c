@@ -15,45 +15,48 @@
 /* CP4 gives such a partition the mark of an unfinished restore. */
 #define OR_KEEPER "After leat recover, a compacted partition waits for leat-keeper instead"
 
-#define SILENT_MS 2500 /* nodes greet a peer that has been silent for a second */
-
-static bool is_reachable(const cJSON *peer)
+/* Until a forced recovery is applied, the view has the placements of the lost nodes. */
+void cli_note_voters(const cJSON *view, uint32_t log, cJSON *root)
 {
-    return cli_json_number(peer, "link") && cli_json_number(peer, "known") &&
-           !cli_json_number(peer, "refused") && cli_json_number(peer, "heard_ms_ago") < SILENT_MS;
-}
-
-void cli_note_voters(const struct cli_common *common, uint32_t log, cJSON *root)
-{
-    cJSON *view = cli_view_try(common->socket);
-    struct cli_ids voters = cli_ids_of(cli_view_log(view, log), "replicas");
-    cJSON_Delete(view);
+    struct cli_ids voters = cli_ids_of(view, "recovering");
+    if (voters.count == 0)
+        voters = cli_ids_of(cli_view_log(view, log), "replicas");
     if (root)
         cli_ids_put(root, "voters", &voters);
 }
 
-/* Without a cluster view, every node votes. */
+/* If the view does not list the log, every node but the client nodes votes. */
+static struct cli_ids voters_of(const cJSON *root)
+{
+    struct cli_ids voters = cli_ids_of(root, "voters");
+    const cJSON *peer;
+    if (voters.count > 0)
+        return voters;
+    if (!cli_json_number(root, "client"))
+        cli_ids_add(&voters, (uint32_t)cli_json_number(root, "node"));
+    cJSON_ArrayForEach(peer, cJSON_GetObjectItemCaseSensitive(root, "peers"))
+    {
+        if (!cli_json_number(peer, "client"))
+            cli_ids_add(&voters, (uint32_t)cli_json_number(peer, "node"));
+    }
+    return voters;
+}
+
 bool cli_lacks_quorum(const cJSON *root, char text[CLI_QUORUM_BYTES])
 {
     char missing[96] = "";
-    struct cli_ids voters = cli_ids_of(root, "voters");
-    unsigned count =
-        voters.count == 0 || cli_ids_has(&voters, (uint32_t)cli_json_number(root, "node"));
-    unsigned reached = count;
-    const cJSON *peer;
-    cJSON_ArrayForEach(peer, cJSON_GetObjectItemCaseSensitive(root, "peers"))
-    {
+    const struct cli_ids voters = voters_of(root);
+    unsigned count = voters.count, reached = 0;
+    for (const uint32_t *id = voters.ids; id < voters.ids + count; id++) {
         size_t length = strlen(missing);
-        if (voters.count > 0 && !cli_ids_has(&voters, (uint32_t)cli_json_number(peer, "node")))
-            continue;
-        count++;
-        if (is_reachable(peer))
+        if (*id == cli_json_number(root, "node") ||
+            cli_json_number(leat_json_row(root, "peers", "node", *id), "link"))
             reached++;
         else
-            (void)snprintf(missing + length, sizeof(missing) - length, "%s%" PRIu64,
-                           length ? ", " : "", cli_json_number(peer, "node"));
+            (void)snprintf(missing + length, sizeof(missing) - length, "%s%" PRIu32,
+                           length ? ", " : "", *id);
     }
-    if (reached > count / 2)
+    if (count == 0 || reached > count / 2)
         return false;
     (void)snprintf(text, CLI_QUORUM_BYTES,
                    "no quorum: node %" PRIu64 " reaches %u of %u nodes and needs %u; start or "
@@ -69,7 +72,9 @@ bool cli_quorum_problem(const struct cli_common *common, uint32_t log, char text
         return false;
     cJSON *root = leat_json_parse(json);
     free(json);
-    cli_note_voters(common, log, root);
+    cJSON *view = cli_view_try(common->socket);
+    cli_note_voters(view, log, root);
+    cJSON_Delete(view);
     const cJSON *state = cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(root, "logs"), 0);
     uint64_t leader = cli_json_number(state, "leader");
     /* A mirror never campaigns, so it may still name a leader that is gone. */

@@ -9,6 +9,7 @@
 
 #include "client/overdue.h"
 #include "common/leat_view.h"
+#include "health/health.h"
 
 /* Health names the trouble of the other logs already. */
 static bool log_answers(const cJSON *log)
@@ -35,15 +36,13 @@ void cli_compaction_health(const struct cli_common *common, const cJSON *view, c
     for (const struct overdue_log *log = logs; log < logs + count; log++) {
         if (!log->is_overdue)
             continue;
-        cJSON *finding = cJSON_CreateObject();
+        cJSON *finding = health_add(report, HEALTH_UNCOMPACTED, cJSON_CreateObject());
         row = cli_view_log(view, log->log);
         cli_add_number(finding, "log", log->log);
         cJSON_AddStringToObject(finding, "name", cli_json_string(row, "name"));
         cli_add_number(finding, "leader", cli_json_number(row, "leader"));
         cli_add_number(finding, "bytes", log->waiting_bytes);
         cli_add_number(finding, "age_ns", log->waiting_ns);
-        cJSON_AddItemToArray(cJSON_GetObjectItemCaseSensitive(report, "uncompacted"), finding);
-        cJSON_ReplaceItemInObject(report, "healthy", cJSON_CreateFalse());
     }
     free(logs);
 }

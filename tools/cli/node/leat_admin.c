@@ -9,7 +9,7 @@
 
 #include "common/leat_cli.h"
 #include "common/leat_view.h"
-#include "node/leat_health.h"
+#include "health/health.h"
 #include "node/node.h"
 #include "service/commands.h"
 #include "common/founding_level.h"
@@ -119,7 +119,7 @@ static int accept_for_lost(const struct cli_common *common, const char *text)
     int exit_code = cli_view(common, &view), rc = LEAT_OK;
     if (exit_code != CLI_OK)
         return exit_code;
-    cJSON *report = cli_health_report(view);
+    cJSON *report = health_judge(view);
     const cJSON *finding;
     char explanation[512] = "", later[512];
     unsigned count = 0;

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/leat_view.h"
+#include "health/health.h"
 
 static const char help[] =
     "usage: leat status [LOG] [--watch [TIME]] [--json] [--socket PATH | --config FILE]\n"
@@ -87,7 +88,23 @@ static void put_link_figures(FILE *out, const cJSON *peer)
                 cli_json_number(peer, "window_bytes") >> 10);
 }
 
-static void put_links(FILE *out, const cJSON *root)
+static void put_link_problems(FILE *out, const cJSON *root, const cJSON *report, uint32_t peer_id)
+{
+    for (enum health_problem problem = 0; problem < HEALTH_PROBLEMS; problem++) {
+        if (!health_kinds[problem].link_cause && problem != HEALTH_CERTIFICATE)
+            continue;
+        HEALTH_FOR_EACH(finding, report, problem)
+        {
+            struct cli_ids ends = cli_ids_of(finding, "nodes");
+            if (cli_json_number(finding, "node") == peer_id ||
+                (cli_ids_has(&ends, peer_id) &&
+                 cli_ids_has(&ends, (uint32_t)cli_json_number(root, "node"))))
+                fprintf(out, ", %s", health_kinds[problem].word);
+        }
+    }
+}
+
+static void put_links(FILE *out, const cJSON *root, const cJSON *report)
 {
     const cJSON *peer;
     cJSON_ArrayForEach(peer, member(root, "peers"))
@@ -96,6 +113,7 @@ static void put_links(FILE *out, const cJSON *root)
         bool up = cli_json_number(peer, "link") != 0;
         fprintf(out, "link   node %" PRIu64 "  %s", cli_json_number(peer, "node"),
                 up ? "up" : "DOWN");
+        put_link_problems(out, root, report, (uint32_t)cli_json_number(peer, "node"));
         if (cli_json_number(peer, "client"))
             fprintf(out, ", client node");
         if (cli_json_number(peer, "known"))
@@ -265,13 +283,27 @@ static void put_logs(FILE *out, const cJSON *root, unsigned shown)
         fprintf(out, "... and %u more log%s\n", seen - shown, seen - shown > 1 ? "s" : "");
 }
 
-static void put_table(FILE *out, const cJSON *root, unsigned shown)
+static void put_problems(FILE *out, const cJSON *report)
+{
+    bool any = false;
+    for (enum health_problem problem = 0; problem < HEALTH_PROBLEMS; problem++) {
+        if (!health_next(report, problem, NULL))
+            continue;
+        fprintf(out, "%s%s", any ? ", " : "health ", health_kinds[problem].word);
+        any = true;
+    }
+    if (any)
+        fputs(" (see leat health)\n", out);
+}
+
+static void put_table(FILE *out, const cJSON *root, const cJSON *report, unsigned shown)
 {
     char quorum[CLI_QUORUM_BYTES];
     put_node(out, root);
     put_disk(out, root);
-    put_links(out, root);
+    put_links(out, root, report);
     put_drops(out, root);
+    put_problems(out, report);
     if (cli_lacks_quorum(root, quorum))
         fprintf(out, "%s\n", quorum);
     put_logs(out, root, shown);
@@ -289,7 +321,7 @@ static unsigned rows_of(const char *text, unsigned columns)
 }
 
 /* As many logs as there is room for: what has scrolled away cannot be refreshed. */
-static void put_in_place(const cJSON *root)
+static void put_in_place(const cJSON *root, const cJSON *report)
 {
     struct winsize size = {0};
     bool known = ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 0 && size.ws_col > 0;
@@ -301,7 +333,7 @@ static void put_in_place(const cJSON *root)
         FILE *out = open_memstream(&text, &bytes);
         if (!out)
             return; /* there may be memory the next time */
-        put_table(out, root, shown);
+        put_table(out, root, report, shown);
         fclose(out);
         fits = !known || shown == 0 || rows_of(text, size.ws_col) < size.ws_row;
         if (fits)
@@ -316,16 +348,19 @@ static int status_once(const struct cli_common *common, const uint32_t *log, boo
     int exit_code = cli_state(common, log, &root, NULL);
     if (exit_code != CLI_OK)
         return exit_code;
+    cJSON *view = common->json ? NULL : cli_view_try(common->socket), *report = health_judge(view);
     if (!common->json)
-        cli_note_voters(common, log ? *log : 0, root);
+        cli_note_voters(view, log ? *log : 0, root);
     if (common->json)
         cli_put_json(cJSON_Duplicate(root, true));
     else if (in_place)
-        put_in_place(root);
+        put_in_place(root, report);
     else
-        put_table(stdout, root, UINT_MAX);
+        put_table(stdout, root, report, UINT_MAX);
     if (!ferror(stdout)) /* else it was interrupted, maybe, and would wait for its reader again */
         fflush(stdout);
+    cJSON_Delete(report);
+    cJSON_Delete(view);
     cJSON_Delete(root);
     return CLI_OK;
 }

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/layout/membership.h"
+#include "health/service.h"
 #include "protocol/members.h"
 #include "service/service.h"
 
@@ -97,13 +98,13 @@ int cli_service_health(const struct cli_common *common, const cJSON *view, cJSON
     if (cli_json_number(view, "feature_level") < LEAT_FEATURE_LEVEL_PACKED)
         return CLI_OK;
     int rc = survey_list(common->socket, &services, &count);
-    if (rc != LEAT_OK)
-        return cli_fail_look(common, rc);
+    if (rc != LEAT_OK) /* the report's problems are the better explanation */
+        return cli_json_number(report, "healthy") ? cli_fail_look(common, rc) : CLI_OK;
     for (size_t i = 0; i < count && !cli_interrupted; i++) {
         uint32_t control = services[i].logs[STORE_CTL].log;
         if (control != 0 && cli_lacks_leader(view, control))
             continue;
-        if (survey_take(&survey, common->socket, &services[i], LOOK_NS) != LEAT_EACCESS)
+        if (health_survey(&survey, common->socket, &services[i], report, LOOK_NS) != LEAT_EACCESS)
             problems_add(array, services[i].name);
         store_close(&survey.store);
     }
@@ -155,18 +156,20 @@ int cli_service_ls(int count, char **arguments)
     if (rc != LEAT_OK)
         return cli_fail_look(&common, rc);
     cJSON *root = cJSON_CreateObject(), *rows = cJSON_AddArrayToObject(root, "services");
+    cJSON *report = health_ask(common.socket);
     for (size_t i = 0; i < service_count; i++) {
         if (names && !common.json) {
             puts(services[i].name);
             continue;
         }
-        rc = survey_take(&survey, common.socket, &services[i], LOOK_NS);
+        rc = health_survey(&survey, common.socket, &services[i], report, LOOK_NS);
         summary_add(row_add(rows), services[i].name, rc == LEAT_OK);
         store_close(&survey.store);
     }
     if (!common.json && !names)
         list_print(rows);
     (common.json ? cli_put_json : cJSON_Delete)(root);
+    cJSON_Delete(report);
     free(services);
     return CLI_OK;
 }
@@ -366,7 +369,9 @@ int cli_service_info(int count, char **arguments)
         (exit_code = service_find(&common, &service)) != CLI_OK)
         return exit_code;
     service_end_on_signal();
-    int rc = survey_take(&survey, common.socket, &service, SERVICE_STEP_NS / 3);
+    cJSON *report = health_ask(common.socket);
+    int rc = health_survey(&survey, common.socket, &service, report, SERVICE_STEP_NS / 3);
+    cJSON_Delete(report);
     if (rc == LEAT_OK)
         rc = store_end(&survey.store, STORE_OUT, &ends[STORE_OUT]);
     if (rc == LEAT_OK)

@@ -22,7 +22,7 @@ int standby_presence_listen(const struct leat_config *config);
 /* Accepts one caller. Never blocks. */
 void standby_presence_answer(int listener, const struct standby_presence *rows, uint32_t count);
 
-/* Asks the server beside the view's node, if one runs. `warnings` is as in health_warnings.h. */
+/* Asks the server beside the view's node, if one runs. `warnings` is a health report's. */
 void standby_presence_warn(cJSON *warnings, const cJSON *view);
 
 #endif

@@ -119,15 +119,12 @@ function drawRows(snapshot) {
 
 function draw(snapshot) {
   const problems = snapshot.error ? [{ problem: "no answer", text: snapshot.error }] : snapshot.problems;
-  const warnings = snapshot.error ? [] : snapshot.warnings;
-  const lines = [...problems, ...warnings.map(({ warning, text }) => ({ problem: warning, text: `warning: ${text}` }))];
-  const worst = problems.length ? plural(problems.length, "problem") : plural(warnings.length, "warning");
-  const verdict = snapshot.error ? "reconnecting" : lines.length ? worst : "healthy";
+  const verdict = snapshot.error ? "reconnecting" : problems.length ? plural(problems.length, "problem") : "healthy";
   document.title = `leat top: ${verdict}`;
-  document.getElementById("verdict").className = `badge ${lines.length ? "bad" : "good"}`;
+  document.getElementById("verdict").className = `badge ${problems.length ? "bad" : "good"}`;
   document.getElementById("figures").hidden = Boolean(snapshot.error);
   fill("verdict", [verdict]);
-  fill("problems", lines.map(({ problem, text }) => element("li", "", element("b", "", problem), " ", text)));
+  fill("problems", problems.map(({ problem, text }) => element("li", "", element("b", "", problem), " ", text)));
   if (snapshot.error) return;
   const standby = snapshot.standby ? `; standby site: ${snapshot.standby.text}` : "";
   fill("source", [`${plural(snapshot.nodes.length, "node")} and ${plural(snapshot.logs, "log")}, seen from node ${snapshot.node}${standby}`]);

@@ -169,8 +169,8 @@ void top_history_add(struct top_model *model);
 
 /* ---- top_readers.c ---- */
 
-/* Asks the readers whose turn it is, and sets the lag of all rows. */
-void top_readers_ask(struct top_model *model);
+/* Asks the readers whose turn it is, and sets the lag of all rows. `report` is health's. */
+void top_readers_ask(struct top_model *model, const cJSON *report);
 
 /* ---- top_snapshot.c ---- */
 

@@ -12,7 +12,7 @@
 
 #include "base/system/now.h"
 #include "node/health_compaction.h"
-#include "node/leat_health.h"
+#include "health/health.h"
 #include "top/top.h"
 
 #define PAUSE_FACTOR   4u
@@ -88,11 +88,11 @@ static void restart_check(struct top_model *model, const cJSON *status)
 
 static cJSON *model_take(struct top_model *model, const cJSON *view, cJSON *status, bool is_late)
 {
-    cJSON *report = cli_health_report(view);
+    cJSON *report = health_judge(view);
     top_figures_take(model, view, status);
     if (is_late) /* the node may not have heard its leaders since */
         top_figures_forget(model);
-    top_readers_ask(model);
+    top_readers_ask(model, report);
     compaction_check(model, view, report);
     top_history_add(model);
     cJSON *snapshot = top_snapshot(model, view, status, report);

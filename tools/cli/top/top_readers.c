@@ -10,6 +10,7 @@
  * reader's state does, if the node has no replica of it. Only CACHED_READERS are read in that way.
  */
 #include "base/system/now.h"
+#include "health/service.h"
 #include "lag/lag.h"
 #include "top/top.h"
 #include "topic/leat_topic.h"
@@ -113,10 +114,10 @@ static int lag_of_records(struct leat_topic *topic, const uint64_t *offsets, uin
 }
 
 /* As in leat health, a service that the user may not read has no problems. */
-static void service_ask(struct top_reader *reader, const char *socket)
+static void service_ask(struct top_reader *reader, const char *socket, const cJSON *report)
 {
     static struct survey survey;
-    int rc = survey_take(&survey, socket, reader->service, TIMEOUT_NS);
+    int rc = health_survey(&survey, socket, reader->service, report, TIMEOUT_NS);
     reader->has_lag = rc == LEAT_OK && survey.processes > 0;
     reader->is_stopped = rc == LEAT_OK && survey.processes == 0;
     reader->lag = survey.lag_ns;
@@ -221,7 +222,7 @@ static void kafka_ask(struct top_table *table, const char *socket)
     table->kafka_ns = now_ns + greater(KAFKA_NS, 10 * (leat_now_ns(CLOCK_MONOTONIC) - now_ns));
 }
 
-static void turns_take(struct top_model *model, uint64_t now_ns)
+static void turns_take(struct top_model *model, const cJSON *report, uint64_t now_ns)
 {
     struct top_table *table = &model->table;
     const char *socket = model->common->socket;
@@ -243,18 +244,18 @@ static void turns_take(struct top_model *model, uint64_t now_ns)
             continue;
         round.cost += !reader->service && row_is_read(row) ? row->partitions + 1 : LOOK_UP_COST;
         if (reader->service)
-            service_ask(reader, socket);
+            service_ask(reader, socket, report);
         else if (round.client || attach(socket, &round.client) == LEAT_OK)
             offsets_ask(&round, reader);
     }
     leat_detach(round.client);
 }
 
-void top_readers_ask(struct top_model *model)
+void top_readers_ask(struct top_model *model, const cJSON *report)
 {
     struct top_table *table = &model->table;
     uint64_t now_ns = leat_now_ns(CLOCK_MONOTONIC);
-    turns_take(model, now_ns);
+    turns_take(model, report, now_ns);
     kafka_ask(table, model->common->socket);
     for (size_t i = 0; i < table->row_count; i++) {
         table->rows[i].reader_lag = table->rows[i].kafka_lag;

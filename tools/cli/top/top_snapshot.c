@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/leat_health.h"
+#include "node/health_text.h"
 #include "service/commands.h"
 #include "top/top.h"
 
@@ -64,10 +64,10 @@ static void figures_add(cJSON *object, const struct top_figures *figures,
 static size_t state_rank(const char *state)
 {
     static const char *const worst_first[] = {
-        "leaderless",   "stalled", "restoring", "incomplete", "halted",
-        "failed",       "full",    "unserved",  "unreadable", "objects-lost",
-        "blocked",      "damaged", "differed",  "lagging",    "under-replicated",
-        "bad-snapshot", "overdue", "behind",    "saturated"};
+        "leaderless",       "stalled",      "restoring", "incomplete",   "halted",
+        "failed",           "full",         "unserved",  "unreadable",   "objects-lost",
+        "blocked",          "damaged",      "differed",  "slow-commits", "lagging",
+        "under-replicated", "bad-snapshot", "overdue",   "behind",       "saturated"};
     size_t rank = 0;
     while (rank < sizeof(worst_first) / sizeof(worst_first[0]) &&
            strcmp(worst_first[rank], state) != 0)
@@ -88,27 +88,38 @@ static void problem_add(cJSON *array, const char *word, const char *text)
     text_add(problem, "text", text);
 }
 
-static void findings_add(cJSON *array, struct top_table *table, size_t kind, const char *word,
-                         const cJSON *findings)
+static void log_raise(struct top_table *table, const cJSON *id, const char *word)
 {
-    const cJSON *finding;
-    size_t count = 0, total = (size_t)cJSON_GetArraySize(findings);
-    cJSON_ArrayForEach(finding, findings)
+    uint64_t number;
+    const struct top_log *log =
+        leat_json_integer(id, &number) ? top_table_log(table, number) : NULL;
+    if (log && log->row != TOP_NO_ROW)
+        state_raise(&table->rows[log->row], word);
+}
+
+static void findings_add(cJSON *root, struct top_table *table, const cJSON *report,
+                         enum health_problem problem)
+{
+    const char *word = health_kinds[problem].word;
+    unsigned count = 0, total = health_count(report, problem);
+    HEALTH_FOR_EACH(finding, report, problem)
     {
-        const struct top_log *log = top_table_log(table, cli_json_number(finding, "log"));
-        char text[TOP_LINE_BYTES] = "";
-        if (log && log->row != TOP_NO_ROW)
-            state_raise(&table->rows[log->row], word);
+        char text[CLI_FINDING_BYTES];
+        const cJSON *id;
+        log_raise(table, cJSON_GetObjectItemCaseSensitive(finding, "log"), word);
+        cJSON_ArrayForEach(id, cJSON_GetObjectItemCaseSensitive(finding, "logs"))
+            log_raise(table, id, word);
+        if (cJSON_HasObjectItem(finding, "warning")) {
+            cJSON *warning = element_add(cJSON_GetObjectItemCaseSensitive(root, "warnings"));
+            cJSON_AddStringToObject(warning, "warning", word);
+            text_add(warning, "text", cli_finding_text(problem, finding, text));
+        }
         if (count++ > 0 && total > FINDINGS_SHOWN)
             continue;
-        FILE *out = fmemopen(text, sizeof(text) - 1, "w");
-        if (out) {
-            cli_health_finding_put(kind, finding, out);
-            if (total > FINDINGS_SHOWN)
-                (void)fprintf(out, " (and %zu more)", total - 1);
-            (void)fclose(out);
-        }
-        problem_add(array, word, text);
+        size_t length = strlen(cli_finding_text(problem, finding, text));
+        if (total > FINDINGS_SHOWN)
+            (void)snprintf(text + length, sizeof(text) - length, " (and %u more)", total - 1);
+        problem_add(cJSON_GetObjectItemCaseSensitive(root, "problems"), word, text);
     }
 }
 
@@ -133,25 +144,12 @@ static void service_problems_add(cJSON *array, struct top_row *row, const struct
 static void problems_add(cJSON *root, struct top_table *table, const cJSON *report)
 {
     cJSON *array = cJSON_AddArrayToObject(root, "problems");
-    const cJSON *findings;
-    const char *word;
-    for (size_t kind = 0; (findings = cli_health_findings(report, kind, &word)); kind++)
-        findings_add(array, table, kind, word, findings);
+    cJSON_AddArrayToObject(root, "warnings");
+    for (enum health_problem problem = 0; problem < HEALTH_PROBLEMS; problem++)
+        findings_add(root, table, report, problem);
     for (size_t i = 0; i < table->reader_count; i++) {
         if (table->readers[i].service)
             service_problems_add(array, &table->rows[table->readers[i].row], &table->readers[i]);
-    }
-}
-
-static void warnings_add(cJSON *root, const cJSON *report)
-{
-    cJSON *array = cJSON_AddArrayToObject(root, "warnings");
-    const cJSON *found;
-    cJSON_ArrayForEach(found, cJSON_GetObjectItemCaseSensitive(report, "warnings"))
-    {
-        cJSON *warning = element_add(array);
-        cJSON_AddStringToObject(warning, "warning", cli_json_string(found, "warning"));
-        text_add(warning, "text", cli_json_string(found, "text"));
     }
 }
 
@@ -300,7 +298,6 @@ cJSON *top_snapshot(struct top_model *model, const cJSON *view, const cJSON *sta
     cli_add_number(root, "interval_ns", model->interval_ns);
     figures_add(cJSON_AddObjectToObject(root, "total"), &model->total, &model->reader_lag);
     problems_add(root, &model->table, report);
-    warnings_add(root, report);
     cJSON *nodes = cJSON_AddArrayToObject(root, "nodes");
     cJSON_ArrayForEach(node, cli_view_nodes(view)) node_add(nodes, node, status, model->peers);
     services_add(root, &model->table);

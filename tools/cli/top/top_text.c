@@ -93,11 +93,6 @@ void top_text_problems(const cJSON *snapshot, const struct top_output *output)
         line_put(output, TOP_BAD, "%-17s %s", cli_json_string(problem, "problem"),
                  cli_json_string(problem, "text"));
     }
-    cJSON_ArrayForEach(problem, member(snapshot, "warnings"))
-    {
-        line_put(output, TOP_BAD, "%-17s warning: %s", cli_json_string(problem, "warning"),
-                 cli_json_string(problem, "text"));
-    }
     if (cJSON_GetArraySize(member(snapshot, "problems")) == 0)
         line_put(output, TOP_GOOD, "no problems");
 }

@@ -65,6 +65,5 @@ leat_interrupt_cores: []  # the cores that take interrupts, from the next boot o
 leat_offline_cores: []  # the sibling threads of leat_cores, to take them offline
 leat_disable_deep_idle: false  # no core enters a C-state that takes more than 10 us to leave
 leat_clock_source: ""  # such as tsc; empty: the kernel's choice
-leat_ignore_warnings: false  # take nodes down although leat health warns, as of a slow disk or a stopped standby
 leat_health_seconds: 600  # how long a play waits for a healthy cluster
 leat_move_timeout: 24h  # and for a new node's replicas

@@ -1,16 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # leat health accepts a replica that lags by a few seconds. That of release 0.2.0, which upgrade.yml
 # meets, accepts any lag. leat tail-position returns when this node's replica has caught up.
-# leat_strict also waits for the end of all warnings. Releases before 0.6.0 have neither those nor --strict.
-# The pipes need no pipefail: Python fails without the JSON, and a broken leat fails after grep too.
+# The pipe needs no pipefail, because Python fails without the JSON.
 - name: Wait until the cluster is healthy and this node has caught up # noqa: risky-shell-pipe
   ansible.builtin.shell: |
     set -e
-    {% if leat_strict | default(false) | bool %}
-    if leat health --help | grep -q -e --strict; then leat health --strict; else leat health; fi
-    {% else %}
     leat health
-    {% endif %}
     logs=$(leat status --json | python3 -c 'import json, sys
     print(*(log["log"] for log in json.load(sys.stdin)["logs"] if not log["mirror"]))')
     for log in $logs; do leat tail-position "$log" >/dev/null; done

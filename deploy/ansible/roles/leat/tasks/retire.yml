@@ -8,7 +8,7 @@
         argv: [leat, node, wait, --timeout, "{{ leat_move_timeout }}"]
       changed_when: false
     - name: Check the cluster
-      ansible.builtin.import_tasks: before_stop.yml
+      ansible.builtin.import_tasks: healthy.yml
 
 # The node still runs, so it can hand over a log's only replica. Its host returns with a new node.
 - name: Remove the node from the cluster
