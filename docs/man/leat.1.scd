@@ -671,6 +671,7 @@ resumes the wait.
 	It changes nothing. It writes 164 KiB to a file without a name, to time the disk, and with udp it
 	pings the peers. *--json* prints _errors_, _warnings_ and _findings_. A finding has _check_,
 	_status_ (ok, skipped, warning or error) and _text_. A warning or error also has _fix_, a command.
+	If Ansible has written _FILE_, the fix for a setting points to the inventory.
 	It exits with 1 if there is an error. If the workers spin and are pinned, it also checks the data
 	disk's interrupts, sibling threads, deep C-states, NUMA balancing and the clock source. Those
 	checks give at most warnings.

@@ -318,6 +318,7 @@ static void fill_defaults(struct config_reader *reader)
 {
     struct leat_config *config = reader->config;
     bool rack = reader->profile == 1;
+    config->is_rack = rack;
     for (size_t i = 0; i < KEY_COUNT; i++) {
         const struct config_key *key = &config_keys[i];
         uint64_t value = rack ? key->rack : key->development;

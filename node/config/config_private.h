@@ -17,7 +17,7 @@
 #include "leat/error.h"
 #include "node/config.h"
 
-#define CONFIG_NO_FIELD SIZE_MAX /* the profile: it goes nowhere itself */
+#define CONFIG_NO_FIELD SIZE_MAX /* the profile, which the reader keeps */
 
 enum config_type {
     CONFIG_UUID,

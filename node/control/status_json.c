@@ -439,6 +439,7 @@ char *node_status_json(struct node_status *status)
     add(root, "node", status->node_id);
     cJSON_AddStringToObject(root, "uuid", uuid);
     cJSON_AddStringToObject(root, "net", leat_config_net_name(status->net));
+    cJSON_AddStringToObject(root, "profile", status->config->is_rack ? "rack" : "development");
     cJSON_AddStringToObject(root, "storage_io", status->has_disk_threads ? "threads" : "io_uring");
     add(root, "incarnation", status->incarnation);
     add(root, "uptime_ms", status->uptime_ns / 1000000);

@@ -55,6 +55,7 @@ struct leat_config {
     char audit_file[LEAT_CONFIG_TEXT_BYTES]; /* empty: the node's own log */
     enum leat_config_severity log_severity;
     char metrics_listen[LEAT_CONFIG_TEXT_BYTES]; /* empty: off */
+    bool is_rack;                                /* the profile, which has only chosen defaults */
     bool is_drill;                               /* SB10 */
 
     enum leat_config_net net;

@@ -12,7 +12,7 @@ import sys
 
 import folders  # noqa: F401
 from cluster import LEAT, LEATD, PATIENCE, Skip, check, must_run, read_file, run_tests, wait_for, write_file
-from members import address, healthy, settings, until
+from members import address, healthy, run, settings, until
 import without_io_uring
 
 CARD = "0000:3b:00.0"
@@ -90,6 +90,7 @@ def before_and_after(cluster):
     check(set(found) == {"config", "node", "card", "iommu", "huge_pages", "numa", "cores", "governor", "limits",
                          "io_uring", "clock", "filesystem", "write_cache", "flush", "arenas", "path", "at_rest",
                          "swap", "encryption", "pace"}, f"{set(found)}")
+    expect(found, "config", "ok", "the profile development")
     expect(found, "node", "skipped")
     expect(found, "encryption", "warning", "cleartext", "leat cert init")
     expect(found, "io_uring", "warning" if without_io_uring.skip_reason() else "ok")
@@ -101,6 +102,11 @@ def before_and_after(cluster):
     check([row["status"] for row in found["peer"]] == ["ok", "ok"], f"{found['peer']}")
     cluster.nodes[2].kill()
     until(lambda: doctor(node.config)["peer"][1]["status"] == "error", "a peer that is not heard")
+    check(b"1,2,3 (grows to 7 as nodes are added)" in run(node, "log", "info", "default").stdout, "log info")
+    template = read_file(os.path.join(os.path.dirname(TUNE), "..", "templates", "leat.yaml.j2"))
+    generated = init(cluster, "generated", "--hosts", "10.0.0.1", "--cores", "1023")[0]
+    write_file(generated, re.search(r"^# .*\n", template, re.M)[0] + read_file(generated))
+    expect(doctor(generated), "cores", "error", "upgrade.yml", "in the inventory, change worker.lcores")
     write_file(node.config, "nonsense: 1\n", "a")
     expect(doctor(node.config), "config", "error", "nonsense")
 

@@ -204,8 +204,11 @@ void cli_placement_print(const cJSON *log)
     const cJSON *copy;
     if (!log)
         return;
-    printf("replicas       %s (replication factor %" PRIu64 ")\n", cli_ids_text(&replicas, text),
-           cli_json_number(log, "replication_factor"));
+    uint64_t factor = cli_json_number(log, "replication_factor");
+    printf(factor > replicas.count && factor > target.count
+               ? "replicas       %s (grows to %" PRIu64 " as nodes are added)\n"
+               : "replicas       %s (replication factor %" PRIu64 ")\n",
+           cli_ids_text(&replicas, text), factor);
     if (cli_json_number(log, "pinned"))
         printf("pinned         by leat log move\n");
     if (cli_json_number(log, "moving"))

@@ -28,6 +28,7 @@
 #include "node/config.h"
 
 #define DOCTOR_TEXT_BYTES 512u
+#define DOCTOR_CONFIG     "/etc/leat/leat.yaml"
 #define DOCTOR_CPUS       "/sys/devices/system/cpu"
 #define DOCTOR_CORES_MAX  1024 /* as worker.lcores allows */
 
@@ -51,6 +52,9 @@ void doctor_say(struct doctor *doctor, const char *check, enum doctor_verdict ve
                 const char *format, ...) __attribute__((format(printf, 4, 5)));
 /* The command that fixes the newest finding. Every warning and error has one. */
 void doctor_fix(struct doctor *doctor, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* The same for a change of the configuration, such as "set net.mtu: 1500". */
+void doctor_fix_setting(struct doctor *doctor, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 unsigned doctor_count(const cJSON *findings, enum doctor_verdict verdict);
 void doctor_print(const cJSON *findings);

@@ -220,7 +220,7 @@ static void check_huge_pages(struct doctor *doctor)
     }
     if (!config->huge_pages) {
         doctor_say(doctor, "huge_pages", DOCTOR_WARNING, "a card is slower without huge pages");
-        doctor_fix(doctor, "editor %s  # and set net.huge_pages: true", config->path);
+        doctor_fix_setting(doctor, "set net.huge_pages: true");
         return;
     }
     unsigned needed_mib = leat_node_packet_memory_mib(config);
@@ -266,7 +266,7 @@ static void check_numa(struct doctor *doctor, const char *card)
         doctor_say(doctor, "numa", DOCTOR_WARNING,
                    "worker %" PRIu32 " is not pinned to NUMA node %s, which has %s", worker, node,
                    card);
-        doctor_fix(doctor, "editor %s  # and choose worker.lcores from %s", config->path, cores);
+        doctor_fix_setting(doctor, "choose worker.lcores from %s", cores);
         return;
     }
     doctor_say(doctor, "numa", DOCTOR_OK, "%s and the workers are on NUMA node %s", card, node);

@@ -164,7 +164,7 @@ static void check_arenas(struct doctor *doctor)
     uid_t owner = stat(config->arena_dir, &status) == 0 ? status.st_uid : geteuid();
     if (space.f_type != TMPFS_MAGIC) {
         doctor_say(doctor, "arenas", DOCTOR_ERROR, "%s is on %s, expected tmpfs", path, mount.type);
-        doctor_fix(doctor, "editor %s  # and set memory.arena_dir: /dev/shm/leat", config->path);
+        doctor_fix_setting(doctor, "set memory.arena_dir: /dev/shm/leat");
     } else if (bytes < 2 * config->default_log.arena_bytes) {
         doctor_say(doctor, "arenas", DOCTOR_WARNING, "%s holds only %s", mount.point,
                    cli_about_bytes(bytes, about));

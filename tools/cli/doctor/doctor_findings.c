@@ -37,6 +37,23 @@ void doctor_fix(struct doctor *doctor, const char *format, ...)
         text);
 }
 
+/* Ansible would overwrite an edit of the file whose first line is that of its template. */
+void doctor_fix_setting(struct doctor *doctor, const char *format, ...)
+{
+    static const char generated[] = "# Ansible writes this file.";
+    const char *path = doctor->config ? doctor->config->path : DOCTOR_CONFIG;
+    char change[DOCTOR_TEXT_BYTES], first_line[DOCTOR_TEXT_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(change, sizeof(change), format, arguments);
+    va_end(arguments);
+    if (doctor_read(first_line, "%s", path) &&
+        strncmp(first_line, generated, strlen(generated)) == 0)
+        doctor_fix(doctor, "ansible-playbook upgrade.yml  # first, in the inventory, %s", change);
+    else
+        doctor_fix(doctor, "editor %s  # and %s", path, change);
+}
+
 unsigned doctor_count(const cJSON *findings, enum doctor_verdict verdict)
 {
     const cJSON *finding;

@@ -56,8 +56,8 @@ static bool says_missing_core(struct doctor *doctor)
             continue;
         doctor_say(doctor, "cores", DOCTOR_ERROR, "core %d is not online: this host has %s", core,
                    online);
-        doctor_fix(doctor, "editor %s  # and change %s", config->path,
-                   i < config->worker_count ? "worker.lcores" : "storage.poll_lcore");
+        doctor_fix_setting(doctor, "change %s",
+                           i < config->worker_count ? "worker.lcores" : "storage.poll_lcore");
         return true;
     }
     return false;
@@ -77,8 +77,7 @@ static void check_isolation(struct doctor *doctor)
     }
     if (doctor_core(config, config->worker_count - 1) < 0) {
         doctor_say(doctor, "cores", DOCTOR_WARNING, "the workers spin and are not pinned");
-        doctor_fix(doctor, "editor %s  # and set worker.lcores, or worker.idle: block",
-                   config->path);
+        doctor_fix_setting(doctor, "set worker.lcores, or worker.idle: block");
         return;
     }
     (void)doctor_read(isolated, CPUS "/isolated");

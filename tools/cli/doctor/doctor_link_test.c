@@ -65,10 +65,9 @@ static void judge_mtu(struct doctor *doctor, const cJSON *result)
     doctor_say(doctor, "mtu", DOCTOR_ERROR,
                "packets of at most %" PRIu64 " bytes arrive, and net.mtu is %u", mtu,
                config->mtu_bytes);
-    doctor_fix(
-        doctor,
-        "editor %s  # and lower net.mtu on all hosts (to at least %u), or raise the path's MTU",
-        config->path, LEAT_PORT_MTU_MIN);
+    doctor_fix_setting(doctor,
+                       "lower net.mtu on all hosts (to at least %u), or raise the path's MTU",
+                       LEAT_PORT_MTU_MIN);
 }
 
 static void judge_loss(struct doctor *doctor, const cJSON *result)
@@ -95,8 +94,8 @@ static void judge_round_trip(struct doctor *doctor, const cJSON *result)
                cli_about_ns(tail_ns, tail),
                is_slow ? ", which is long for raft.election_timeout" : "");
     if (is_slow)
-        doctor_fix(doctor, "editor %s  # and raise raft.election_timeout above %s",
-                   doctor->config->path, cli_about_ns(TRIPS_IN_ELECTION * tail_ns, tail));
+        doctor_fix_setting(doctor, "raise raft.election_timeout above %s",
+                           cli_about_ns(TRIPS_IN_ELECTION * tail_ns, tail));
 }
 
 cJSON *doctor_link_test(struct doctor *doctor, const char *path, const struct doctor_link *link)

@@ -61,7 +61,7 @@ void doctor_links(struct doctor *doctor)
         doctor_say(doctor, "encryption", DOCTOR_WARNING,
                    "cleartext is refused, but security.migrate is still set: with a new data "
                    "directory this node would accept cleartext again");
-        doctor_fix(doctor, "delete 'migrate' from %s", config->path);
+        doctor_fix_setting(doctor, "delete security.migrate");
     } else if (is_required) {
         doctor_say(doctor, "encryption", DOCTOR_OK,
                    "links are encrypted, and cleartext is refused");

@@ -89,6 +89,5 @@ void doctor_pace(struct doctor *doctor)
         return;
     }
     doctor_say(doctor, "pace", DOCTOR_WARNING, "%s, which lengthens the tail latency", cause);
-    doctor_fix(doctor, "editor %s  # and set worker.pace: 500us, with worker.idle: block",
-               config ? config->path : "/etc/leat/leat.yaml");
+    doctor_fix_setting(doctor, "set worker.pace: 500us, with worker.idle: block");
 }

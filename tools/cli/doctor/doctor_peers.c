@@ -221,8 +221,7 @@ static void check_short_paths(struct doctor *doctor)
     }
     doctor_say(doctor, "path", DOCTOR_WARNING,
                "%" PRIu64 " times, large datagrams seemed not to reach a peer", count);
-    doctor_fix(doctor, "editor %s  # and lower net.mtu, or raise the switch's MTU",
-               doctor->config->path);
+    doctor_fix_setting(doctor, "lower net.mtu, or raise the switch's MTU");
 }
 
 void doctor_peers(struct doctor *doctor)

@@ -12,8 +12,6 @@
 #include "common/leat_view.h"
 #include "node/node.h"
 
-#define DEFAULT_CONFIG "/etc/leat/leat.yaml"
-
 static const char help[] =
     "usage: leat doctor [--config FILE] [--json]\n"
     "       leat doctor --link NODE [--seconds TIME] [--timeout TIME] [--config FILE] [--json]\n"
@@ -23,7 +21,7 @@ static const char help[] =
     "Each warning and error comes with the command that fixes it. It changes nothing. It exits\n"
     "with 1 after an error.\n"
     "\n"
-    "  --config FILE   the node's configuration [" DEFAULT_CONFIG "]; without one, only the\n"
+    "  --config FILE   the node's configuration [" DOCTOR_CONFIG "]; without one, only the\n"
     "                  host is checked\n"
     "  --link NODE     instead, measure MTU, loss, round trip and rate to the host of NODE, over\n"
     "                  the configured port. Run it on both hosts while their nodes are stopped\n"
@@ -78,11 +76,11 @@ static void check_all(struct doctor *doctor, const char *path)
 {
     static struct leat_config config;
     char error[DOCTOR_TEXT_BYTES] = "";
-    if (!path && access(DEFAULT_CONFIG, F_OK) == 0)
-        path = DEFAULT_CONFIG;
+    if (!path && access(DOCTOR_CONFIG, F_OK) == 0)
+        path = DOCTOR_CONFIG;
     if (!path) {
         doctor_say(doctor, "config", DOCTOR_WARNING,
-                   "there is no " DEFAULT_CONFIG ", so only the host is checked");
+                   "there is no " DOCTOR_CONFIG ", so only the host is checked");
         doctor_fix(doctor, "leat config init --hosts A,B,C");
     } else if (leat_config_read(path, &config, error, sizeof(error)) != LEAT_OK) {
         doctor_say(doctor, "config", DOCTOR_ERROR, "%s", error);
@@ -90,10 +88,13 @@ static void check_all(struct doctor *doctor, const char *path)
     } else {
         doctor->config = &config;
         bool is_usable = leat_node_check(&config, path, error, sizeof(error)) == LEAT_OK;
-        doctor_say(doctor, "config", is_usable ? DOCTOR_OK : DOCTOR_ERROR, "%s%s",
-                   is_usable ? path : error, is_usable ? " is valid" : "");
-        if (!is_usable)
-            doctor_fix(doctor, "editor %s", path);
+        if (is_usable) {
+            doctor_say(doctor, "config", DOCTOR_OK, "%s is valid, and has the profile %s", path,
+                       config.is_rack ? "rack" : "development, which is not tuned for latency");
+        } else {
+            doctor_say(doctor, "config", DOCTOR_ERROR, "%s", error);
+            doctor_fix_setting(doctor, "correct that");
+        }
         check_node(doctor);
         doctor_card(doctor);
     }
@@ -113,7 +114,7 @@ static int check_link(struct doctor *doctor, const struct cli_common *common,
 {
     static struct leat_config config;
     char error[DOCTOR_TEXT_BYTES];
-    const char *path = common->config ? common->config : DEFAULT_CONFIG;
+    const char *path = common->config ? common->config : DOCTOR_CONFIG;
     if (link->step_ns == 0 || link->timeout_ns == 0)
         return cli_usage(common, "--%s is 0, expected a time such as 5s",
                          link->step_ns == 0 ? "seconds" : "timeout");
