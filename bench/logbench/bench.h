@@ -131,7 +131,8 @@ struct bench_lists {
 };
 
 struct bench_limits {
-    uint64_t net_rtt_ns_p50;
+    unsigned writers;        /* of the figures that several share: the nodes on this disk */
+    uint64_t net_rtt_ns_p50; /* 0: the port is not memif, or there is one node */
     uint64_t net_rtt_ns_p99;
     uint64_t disk_ns_p50; /* one writer */
     uint64_t disk_ns_p99;
@@ -149,7 +150,7 @@ struct bench_limits {
     uint64_t hiccup_ns_max;          /* of a thread that spins, nothing else running */
 };
 
-/* Which limits are measured; that of shared words always. */
+/* Which limits are measured; that of shared words always, and that of the port only for memif. */
 #define BENCH_LIMIT_NET       1u
 #define BENCH_LIMIT_WRITE     2u
 #define BENCH_LIMIT_BANDWIDTH 4u
@@ -329,8 +330,8 @@ void scratch_remove(const char *path, int lock);
 /* A signal asked for the end: what loops or waits looks at it. */
 extern volatile sig_atomic_t bench_interrupted;
 
-/* --attach: sets how many nodes there are and over which network, as the running one says. Nonzero
- * after a line that says why: none answers, or --net names another. */
+/* --attach: sets the network, the profile and how many nodes there are, without client nodes.
+ * Nonzero after a line that says why: none answers, or --net names another. */
 int cluster_look(struct bench_options *options);
 /* Nonzero, and a line that says so: nothing is durable in --directory. */
 int refuse_tmpfs(const struct bench_options *options);
@@ -377,9 +378,11 @@ void cluster_say_roles(const struct bench_cluster *cluster, unsigned index, long
 void cluster_stop(struct bench_cluster *cluster);
 int logs_make(const struct bench_options *options, struct bench_cluster *cluster);
 /* The first eight bytes of each record that has them are when it was meant to be sent, by the
- * monotonic clock. load_began_ns: from then on it is measured; 0: not known yet. */
+ * monotonic clock, XOR load_stamp_key. load_began_ns: from then on it is measured; 0: not known
+ * yet. */
 int load_run(const struct bench_options *options, const struct bench_cluster *cluster,
              struct bench_result *result);
+extern uint64_t load_stamp_key;
 extern _Atomic uint64_t load_began_ns;
 /* A machine may stand still for as long as a point lasts, which must not end an hour of others:
  * then it is measured for longer, and stderr says so. */

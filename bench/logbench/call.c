@@ -33,11 +33,12 @@ static cJSON *load_json(const struct bench_options *options, const struct input 
         cJSON_AddNumberToObject(object, "nodes", options->nodes);
         cJSON_AddStringToObject(object, "net", options->net);
     }
+    if (options->profile && (options->attach || !call->gateways))
+        cJSON_AddStringToObject(object, "profile", options->profile);
     if (call->gateways) {
         cJSON_AddStringToObject(object, "gateways", call->gateways);
         cJSON_AddBoolToObject(object, "tls", call->has_tls || call->ca_file);
     } else if (!options->attach) {
-        cJSON_AddStringToObject(object, "profile", options->profile);
         cJSON_AddStringToObject(object, "idle", place_idle(options));
         cJSON_AddBoolToObject(object, "encrypted", options->encrypt);
     }

@@ -312,12 +312,17 @@ static int cluster_wait(const struct bench_options *options, struct bench_cluste
 
 int cluster_look(struct bench_options *options)
 {
-    static char net[16];
+    static char net[16], profile[16];
+    const cJSON *peer;
     cJSON *root;
     int rc = leat_json_ask(leat_status, options->attach, &root);
     const char *kind = cJSON_GetStringValue(cJSON_GetObjectItem(root, "net"));
     snprintf(net, sizeof(net), "%s", kind ? kind : "unknown");
-    options->nodes = (unsigned)cJSON_GetArraySize(cJSON_GetObjectItem(root, "peers")) + 1;
+    snprintf(profile, sizeof(profile), "%s", leat_json_string(root, "profile"));
+    options->profile = profile[0] ? profile : NULL; /* a node of release 0.6 does not say */
+    options->nodes = !leat_json_number(root, "client");
+    cJSON_ArrayForEach(peer, cJSON_GetObjectItem(root, "peers")) options->nodes +=
+        !leat_json_number(peer, "client");
     bool differs = root && options->net && strcmp(options->net, net) != 0;
     if (!root)
         fprintf(stderr, "logbench: %s: no node answers there (%s)\n", options->attach,

@@ -11,11 +11,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "deployed.h"
 #include "input.h"
 #include "intervals.h"
 #include "parts.h"
 
-#define EXPECTED   "the output of logbench call, append, sweep or report with --json"
+#define EXPECTED   "the output of logbench call, append, tail, sweep or report with --json"
 #define LOAD_BYTES 512u
 #define RESOLUTION 1.02 /* neighbouring buckets of a histogram differ by less */
 
@@ -41,7 +42,10 @@ static void load_describe(const cJSON *run, char text[LOAD_BYTES])
                  {"sessions", "", " sessions", 1},
                  {"inflight", "", " in flight", -1},
                  {"clients", "", " clients", 1},
+                 {"readers", "", " readers", 1},
                  {"logs", "", " logs", 1},
+                 {"partitions", "", " partitions", 0},
+                 {"linger_us", "a linger of ", " us", 0},
                  {"nodes", "", " nodes", 1},
                  {"log_gib", "after ", " GiB", 0},
                  {"rate", "", "/s offered", 0}};
@@ -57,12 +61,37 @@ static void load_describe(const cJSON *run, char text[LOAD_BYTES])
     }
 }
 
-static void run_add(cJSON *loads, cJSON *run)
+/* NULL, or a setting in which two runs of one load differ. The echo has a new name each time. */
+static const char *runs_differ_in(const cJSON *one, const cJSON *other)
+{
+    static const char *const keys[] = {"net",     "network",   "profile", "idle",
+                                       "pace",    "encrypted", "workers", "follower",
+                                       "service", "tls",       "spin_us"};
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+        const cJSON *a = cJSON_GetObjectItem(one, keys[i]),
+                    *b = cJSON_GetObjectItem(other, keys[i]);
+        if ((a || b) && !cJSON_Compare(a, b, true) &&
+            !(deployed_is_name(leat_json_string(one, keys[i])) &&
+              deployed_is_name(leat_json_string(other, keys[i]))))
+            return keys[i];
+    }
+    return NULL;
+}
+
+/* Takes the run. Returns 0, or 1 after a line. */
+static int run_add(const char *path, size_t line, cJSON *loads, cJSON *run)
 {
     char load[LOAD_BYTES];
     load_describe(run, load);
     cJSON *runs = cJSON_GetObjectItemCaseSensitive(loads, load);
+    const char *setting = runs ? runs_differ_in(runs->child, run) : NULL;
     cJSON_AddItemToArray(runs ? runs : cJSON_AddArrayToObject(loads, load), run);
+    if (setting)
+        (void)fprintf(stderr,
+                      "logbench: %s:%zu: this run differs in '%s' from an earlier one of its load, "
+                      "so it is no repetition: put it into another file\n",
+                      path, line, setting);
+    return setting != NULL;
 }
 
 /* Fills `loads` with an array of runs for each load. A run may span lines, as jq prints it. */
@@ -74,7 +103,8 @@ static int file_read(const char *path, cJSON *loads)
         char *end = input.lines[i].text + input.lines[i].length;
         memset(end, ' ', (size_t)(input.lines[i + 1].text - end));
     }
-    for (const char *at = failed ? "" : input.lines[0].text; *(at += strspn(at, " \t"));) {
+    for (const char *at = failed ? "" : input.lines[0].text;
+         !failed && *(at += strspn(at, " \t"));) {
         size_t line = 0;
         while (line + 1 < input.count && input.lines[line + 1].text <= at)
             line++;
@@ -87,7 +117,7 @@ static int file_read(const char *path, cJSON *loads)
             break;
         }
         if (number_of(cJSON_GetObjectItem(run, "latency_us"), "p50") >= 0)
-            run_add(loads, run);
+            failed = run_add(path, input.lines[line].number, loads, run);
         else
             cJSON_Delete(run);
     }
@@ -104,15 +134,29 @@ static bool is_call(const cJSON *run)
     return strcmp(leat_json_string(run, "bench"), "call") == 0;
 }
 
-/* A NULL `percentile` stands for the rate. NAN: the run does not tell. */
-static double run_value(const cJSON *run, const struct percentile *percentile)
+/* The rate, or a percentile of the requests or of the readers of logbench tail. */
+struct figure {
+    const struct percentile *percentile; /* NULL: the rate */
+    bool is_read;
+};
+
+/* NAN: the run does not tell. */
+static double run_value(const cJSON *run, struct figure which)
 {
-    const cJSON *latency = cJSON_GetObjectItem(run, "latency_us");
-    if (!percentile)
+    const cJSON *latency = cJSON_GetObjectItem(run, which.is_read ? "follow_us" : "latency_us");
+    if (!which.percentile)
         return number_of(run, is_call(run) ? "calls_per_s" : "appends_per_s");
-    return percentile_is_known(percentile, leat_json_number(latency, "count"))
-               ? number_of(latency, percentile->key)
+    return percentile_is_known(which.percentile->fraction, leat_json_number(latency, "count"))
+               ? number_of(latency, which.percentile->key)
                : NAN;
+}
+
+static const char *figure_key(struct figure which, char key[32])
+{
+    if (!which.percentile)
+        return "per_s";
+    (void)snprintf(key, 32, "%s%s_us", which.is_read ? "read_" : "", which.percentile->key);
+    return key;
 }
 
 struct range {
@@ -140,6 +184,8 @@ static struct range seconds_range(const cJSON *run, const struct percentile *per
     double sum = 0;
     cJSON_ArrayForEach(item, list)
     {
+        if (!cJSON_IsNumber(item))
+            continue;
         sum += item->valuedouble;
         if (++step % steps != 0 || (!percentile && range.count + 1 > seconds))
             continue;
@@ -156,7 +202,7 @@ static int value_order(const void *one, const void *other)
 }
 
 /* NULL: no run tells this figure. */
-static cJSON *side_figure(const cJSON *runs, const struct percentile *percentile)
+static cJSON *side_figure(const cJSON *runs, struct figure which)
 {
     double *values = calloc((size_t)cJSON_GetArraySize(runs), sizeof(*values));
     struct range range = {0};
@@ -164,7 +210,7 @@ static cJSON *side_figure(const cJSON *runs, const struct percentile *percentile
     cJSON *figure = NULL;
     cJSON_ArrayForEach(run, runs)
     {
-        double value = run_value(run, percentile);
+        double value = run_value(run, which);
         if (!values || isnan(value))
             continue;
         values[range.count] = value;
@@ -175,8 +221,8 @@ static cJSON *side_figure(const cJSON *runs, const struct percentile *percentile
         double median = (values[(range.count - 1) / 2] + values[range.count / 2]) / 2;
         figure = cJSON_CreateObject();
         cJSON_AddNumberToObject(figure, "value", median);
-        if (!runs->child->next)
-            range = seconds_range(runs->child, percentile);
+        if (!runs->child->next && !which.is_read)
+            range = seconds_range(runs->child, which.percentile);
         if (range.count > 1) {
             range_add(&range, median); /* a second with few values has no high percentiles */
             cJSON_AddNumberToObject(figure, "low", range.low);
@@ -197,24 +243,22 @@ static const char *verdict_of(const cJSON *a, const cJSON *b, bool is_more_bette
     return is_higher == is_more_better ? "B is better" : "B is worse";
 }
 
-static void figure_add(cJSON *figures, const cJSON *const runs[2],
-                       const struct percentile *percentile)
+static void figure_add(cJSON *figures, const cJSON *const runs[2], struct figure which)
 {
-    cJSON *a = side_figure(runs[0], percentile), *b = side_figure(runs[1], percentile);
+    cJSON *a = side_figure(runs[0], which), *b = side_figure(runs[1], which);
     char key[32];
     if (!a || !b) {
         cJSON_Delete(a);
         cJSON_Delete(b);
         return;
     }
-    (void)snprintf(key, sizeof(key), "%s_us", percentile ? percentile->key : "");
-    cJSON *figure = cJSON_AddObjectToObject(figures, percentile ? key : "per_s");
+    cJSON *figure = cJSON_AddObjectToObject(figures, figure_key(which, key));
     cJSON_AddItemToObject(figure, "a", a);
     cJSON_AddItemToObject(figure, "b", b);
     if (number_of(a, "value") > 0)
         cJSON_AddNumberToObject(figure, "change_percent",
                                 100 * (number_of(b, "value") / number_of(a, "value") - 1));
-    cJSON_AddStringToObject(figure, "verdict", verdict_of(a, b, !percentile));
+    cJSON_AddStringToObject(figure, "verdict", verdict_of(a, b, !which.percentile));
 }
 
 static const char *const count_keys[] = {"errors", "rejected", "behind"};
@@ -236,9 +280,9 @@ static cJSON *pair_json(const cJSON *const runs[2])
         }
     }
     cJSON *figures = cJSON_AddObjectToObject(pair, "figures");
-    figure_add(figures, runs, NULL);
-    for (unsigned p = 0; p < PERCENTILES; p++)
-        figure_add(figures, runs, &percentiles[p]);
+    figure_add(figures, runs, (struct figure){0});
+    for (unsigned i = 0; i < 2 * PERCENTILES; i++)
+        figure_add(figures, runs, (struct figure){&percentiles[i % PERCENTILES], i >= PERCENTILES});
     return pair;
 }
 
@@ -248,7 +292,7 @@ static void figure_print(const char *name, const cJSON *figure, int decimals)
 {
     if (!figure)
         return;
-    printf("  %-10s", name);
+    printf("  %-16s", name);
     for (unsigned side = 0; side < 2; side++) {
         const cJSON *own = cJSON_GetObjectItem(figure, side_keys[side]);
         char spread[64] = "-";
@@ -264,8 +308,11 @@ static void figure_print(const char *name, const cJSON *figure, int decimals)
     printf("  %s\n", leat_json_string(figure, "verdict"));
 }
 
-static void pair_print(const cJSON *pair, const char *const paths[2])
+/* A kind of run that is not named after its requests says that they are appends. */
+static void pair_print(const cJSON *pair, const char *const paths[2], const cJSON *run)
 {
+    const char *of =
+        is_call(run) || strcmp(leat_json_string(run, "bench"), "append") == 0 ? "" : "append ";
     const cJSON *sides[2] = {cJSON_GetObjectItem(pair, "a"), cJSON_GetObjectItem(pair, "b")};
     const cJSON *figures = cJSON_GetObjectItem(pair, "figures");
     for (unsigned side = 0; side < 2; side++) {
@@ -274,20 +321,21 @@ static void pair_print(const cJSON *pair, const char *const paths[2])
         if (runs == 1)
             printf("one run, and the spread of its seconds\n");
         else
-            printf("the median and the spread of %u runs\n", runs);
+            printf("the median and the spread of %u runs, and their failures in all\n", runs);
     }
-    printf("  %-10s %10s  %-20s %10s  %-20s %8s\n", "", "A", "spread", "B", "spread", "change");
-    figure_print("per second", cJSON_GetObjectItem(figures, "per_s"), 0);
-    for (unsigned p = 0; p < PERCENTILES; p++) {
+    printf("  %-16s %10s  %-20s %10s  %-20s %8s\n", "", "A", "spread", "B", "spread", "change");
+    figure_print(*of ? "appends/s" : "per second", cJSON_GetObjectItem(figures, "per_s"), 0);
+    for (unsigned i = 0; i < 2 * PERCENTILES; i++) {
+        const struct figure which = {&percentiles[i % PERCENTILES], i >= PERCENTILES};
         char key[32], name[32];
-        (void)snprintf(key, sizeof(key), "%s_us", percentiles[p].key);
-        (void)snprintf(name, sizeof(name), "%s us", percentiles[p].name);
-        figure_print(name, cJSON_GetObjectItem(figures, key), 1);
+        (void)snprintf(name, sizeof(name), "%s%s us", which.is_read ? "read " : of,
+                       which.percentile->name);
+        figure_print(name, cJSON_GetObjectItem(figures, figure_key(which, key)), 1);
     }
     for (unsigned i = 0; i < 3; i++) {
         double a = number_of(sides[0], count_keys[i]), b = number_of(sides[1], count_keys[i]);
         if (i == 0 || a > 0 || b > 0)
-            printf("  %-10s %10.0f  %-20s %10.0f\n", count_names[i], a, "", b);
+            printf("  %-16s %10.0f  %-20s %10.0f\n", count_names[i], a, "", b);
     }
 }
 
@@ -314,7 +362,7 @@ static int pairs_show(const struct bench_options *options, const char *const pat
             if (!options->json && count > 0)
                 putchar('\n');
             if (!options->json)
-                pair_print(pair, paths);
+                pair_print(pair, paths, own->child);
             emit(options, pair);
             count++;
         }

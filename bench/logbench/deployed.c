@@ -36,7 +36,7 @@ static uint32_t own_node(const char *socket)
     return id;
 }
 
-static bool has_replica(const char *socket, uint32_t log)
+bool deployed_has_replica(const char *socket, uint32_t log)
 {
     cJSON *view;
     const cJSON *id;
@@ -60,8 +60,8 @@ int deployed_lead_here(const char *socket, uint32_t log)
     uint32_t node = own_node(socket);
     uint64_t end_ns = leat_clock_monotonic_ns() + DEPLOYED_SETUP_NS;
     int rc = leat_attach(&attach, &client);
-    while (client && (rc != LEAT_EINVAL || has_replica(socket, log)) && !bench_interrupted &&
-           leat_clock_monotonic_ns() < end_ns) {
+    while (client && (rc != LEAT_EINVAL || deployed_has_replica(socket, log)) &&
+           !bench_interrupted && leat_clock_monotonic_ns() < end_ns) {
         rc = leat_log_info(client, log, &info);
         if (rc == LEAT_OK && info.leader_node == node)
             break;
@@ -75,7 +75,9 @@ int deployed_lead_here(const char *socket, uint32_t log)
     if (bench_interrupted)
         return 1;
     return deployed_fail(
-        "this node cannot lead the benchmark's log; run on a node that has a replica",
+        deployed_has_replica(socket, log)
+            ? "this node's replica has not taken over the benchmark's log"
+            : "this node cannot lead the benchmark's log; run on a node that has a replica",
         rc == LEAT_OK ? LEAT_EDEADLINE : rc, why);
 }
 
@@ -122,7 +124,7 @@ int deployed_logs_open(const struct bench_options *options, uint32_t *ret_logs)
         return deployed_fail("cannot create the benchmark's log", rc, why);
     if (partitions > 0)
         return deployed_find(socket, own_name, partitions, ret_logs);
-    return has_replica(socket, ret_logs[0]) && deployed_lead_here(socket, ret_logs[0]);
+    return deployed_has_replica(socket, ret_logs[0]) && deployed_lead_here(socket, ret_logs[0]);
 }
 
 /* The log may exist although its creation has failed, so its name says what to delete. */
@@ -150,6 +152,11 @@ void deployed_name(char name[DEPLOYED_NAME_BYTES])
 {
     (void)snprintf(name, DEPLOYED_NAME_BYTES, "logbench-%08x%04x", arc4random(),
                    arc4random() & 0xffff);
+}
+
+bool deployed_is_name(const char *name)
+{
+    return strncmp(name, "logbench-", strlen("logbench-")) == 0;
 }
 
 void deployed_hold_signals(bool holds)

@@ -14,6 +14,8 @@
 /* Prints the error, with `why` unless that is empty. Returns 1. */
 int deployed_fail(const char *what, int rc, const char *why);
 
+/* A tail cache or a mirror is none. */
+bool deployed_has_replica(const char *socket, uint32_t log);
 /* Moves the leadership of one of logbench's logs to this node. Leader balancing may move it away
  * again. Returns 0, or 1 after a line on stderr. */
 int deployed_lead_here(const char *socket, uint32_t log);
@@ -29,6 +31,7 @@ int deployed_logs_close(const struct bench_options *options);
 
 /* "logbench-" and random digits. Nobody else has that name, so it is always safe to delete. */
 void deployed_name(char name[DEPLOYED_NAME_BYTES]);
+bool deployed_is_name(const char *name);
 
 /* While they are held, the signals that end a run wait. A request that one cut off could still
  * take effect after logbench has looked for what to delete. */

@@ -111,16 +111,6 @@ int echo_start(struct echo *echo, const char *socket, bool is_remote, double spi
     return status != 0 || bench_interrupted || process_start(echo, spin_seconds);
 }
 
-static bool has_replica(const char *socket, uint32_t log)
-{
-    cJSON *status;
-    (void)leat_json_ask(leat_status, socket, &status);
-    const char *role = leat_json_string(leat_json_row(status, "logs", "log", log), "role");
-    bool has = strcmp(role, "leader") == 0 || strcmp(role, "follower") == 0;
-    cJSON_Delete(status);
-    return has;
-}
-
 int echo_lead_here(const struct echo *echo)
 {
     static const char *const suffixes[] = {"in", "out"};
@@ -131,7 +121,8 @@ int echo_lead_here(const struct echo *echo)
         int rc = leat_log_find(echo->socket, name, &entry);
         if (rc != LEAT_OK)
             return bench_fail(name, rc);
-        if (has_replica(echo->socket, entry.log) && deployed_lead_here(echo->socket, entry.log))
+        if (deployed_has_replica(echo->socket, entry.log) &&
+            deployed_lead_here(echo->socket, entry.log))
             return 1;
     }
     return 0;

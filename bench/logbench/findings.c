@@ -36,6 +36,8 @@ cJSON *findings_begin(const struct bench_options *options, const struct bench_li
     cJSON_AddStringToObject(findings, "bench", "report");
     cJSON_AddNumberToObject(findings, "nodes", options->nodes);
     cJSON_AddStringToObject(findings, "net", options->net);
+    if (options->profile)
+        cJSON_AddStringToObject(findings, "profile", options->profile);
     cJSON_AddItemToObject(findings, "host", host_json(options));
     if (!options->no_limits)
         cJSON_AddItemToObject(findings, "limits", limits_json(limits));
@@ -83,6 +85,8 @@ static void findings_print(const cJSON *findings)
     printf("host: %s, %u cores, Linux %s, %s\n", leat_json_string(host, "cpu"),
            (unsigned)leat_json_number(host, "cores"), leat_json_string(host, "kernel"),
            leat_json_string(host, "disk"));
+    if (cJSON_HasObjectItem(findings, "profile"))
+        printf("profile of this node: %s\n", leat_json_string(findings, "profile"));
     cJSON_ArrayForEach(row, cJSON_GetObjectItem(doctor, "findings"))
     {
         const char *status = leat_json_string(row, "status");

@@ -12,11 +12,11 @@ const struct percentile percentiles[PERCENTILES] = {
     {"p999", "p99.9", 0.999}, {"p9999", "p99.99", 0.9999}, {"max", "max", 1},
 };
 
-bool percentile_is_known(const struct percentile *percentile, uint64_t count)
+bool percentile_is_known(double fraction, uint64_t count)
 {
-    if (percentile->fraction == 1 || percentile->fraction == 0.5)
+    if (fraction == 1 || fraction == 0.5)
         return count > 0;
-    return (1 - percentile->fraction) * ((double)count + 0.5) >= 1;
+    return (1 - fraction) * ((double)count + 0.5) >= 1;
 }
 
 void intervals_begin(struct intervals *intervals, double delay_seconds, double seconds)
@@ -118,14 +118,18 @@ void intervals_add_json(cJSON *object, const struct intervals *intervals)
     cJSON *seconds = cJSON_AddObjectToObject(object, "seconds_us");
     for (unsigned p = 0; p < PERCENTILES; p++) {
         cJSON *list = cJSON_AddArrayToObject(seconds, percentiles[p].key);
-        for (size_t at = 0; at < intervals->count;) {
-            const struct interval_entry *first = &intervals->entries[at];
+        size_t at = 0;
+        for (uint32_t second = 0; second < intervals_of(intervals->seconds); second++) {
+            size_t first = at;
             uint64_t total = 0;
-            while (at < intervals->count && intervals->entries[at].second == first->second)
+            while (at < intervals->count && intervals->entries[at].second == second)
                 total += intervals->entries[at++].count;
-            if (!percentile_is_known(&percentiles[p], total))
+            if (!percentile_is_known(percentiles[p].fraction, total)) {
+                cJSON_AddItemToArray(list, cJSON_CreateNull());
                 continue;
-            double value_us = (double)value_at(first, total, percentiles[p].fraction) / 1e3;
+            }
+            double value_us =
+                (double)value_at(&intervals->entries[first], total, percentiles[p].fraction) / 1e3;
             cJSON_AddItemToArray(list, cJSON_CreateNumber(value_us));
         }
     }

@@ -63,6 +63,6 @@ struct percentile {
 extern const struct percentile percentiles[PERCENTILES];
 
 /* False: so few values say nothing about this percentile. */
-bool percentile_is_known(const struct percentile *percentile, uint64_t count);
+bool percentile_is_known(double fraction, uint64_t count);
 
 #endif

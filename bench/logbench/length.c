@@ -150,13 +150,15 @@ static double read_bare(const struct bench_cluster *cluster, unsigned index, uin
 static bool read_all(const struct bench_options *options, struct bench_cluster *cluster,
                      uint32_t gib, struct bench_result *result)
 {
+    /* The measured appends have made the log longer than `gib`, and leat verify reads all of it. */
+    double log_bytes = cluster_log_number(cluster, 0, BENCH_LOG, "durable");
     cluster_stop_nodes(cluster);
     progress(options, "reading %u GiB", gib);
     result->bare_read_bytes_s = read_bare(cluster, 1, gib * GIB);
     if (result->bare_read_bytes_s == 0)
         return false;
     progress(options, "verifying %u GiB", gib);
-    result->verify_bytes_s = cluster_verify(cluster, 0, gib * GIB);
+    result->verify_bytes_s = log_bytes > 0 ? cluster_verify(cluster, 0, (uint64_t)log_bytes) : 0;
     if (result->verify_bytes_s == 0)
         return false;
     progress(options, "scrubbing %u GiB", gib);
@@ -177,7 +179,7 @@ static int measure(const struct bench_options *options, struct bench_cluster *cl
     result.log_gib = gib;
     result.restart_seconds = (double)(leat_clock_monotonic_ns() - begin_ns) / 1e9;
     if (!failed && longest && !bench_interrupted)
-        failed = !read_all(options, cluster, gib, &result);
+        failed = cluster_level(cluster) || !read_all(options, cluster, gib, &result);
     if (!failed && !bench_interrupted)
         failed = !report_point(options, limits, &result);
     free(result.timeline);

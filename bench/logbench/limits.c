@@ -475,12 +475,13 @@ static int limit_writes(const struct bench_options *options, struct shared *shar
                                 &limits->disk_majority_ns_p99);
 }
 
+/* The nodes of a deployed cluster have a disk each. */
 int limits_measure(const struct bench_options *options, unsigned which, struct bench_limits *limits)
 {
     char directory[BENCH_PATH_BYTES];
-    unsigned writers = options->nodes ? options->nodes : 3;
+    unsigned writers = options->attach ? 1 : options->nodes ? options->nodes : 3;
     struct shared *shared = shared_make();
-    memset(limits, 0, sizeof(*limits));
+    *limits = (struct bench_limits){.writers = writers};
     if (refuse_tmpfs(options))
         return 1;
     if (!shared)
@@ -489,7 +490,7 @@ int limits_measure(const struct bench_options *options, unsigned which, struct b
     if (lock < 0)
         return 1;
     int failed = limit_words(options, shared, limits);
-    if ((which & BENCH_LIMIT_NET) && !failed) {
+    if ((which & BENCH_LIMIT_NET) && strcmp(options->net, "memif") == 0 && !failed) {
         progress(options, "limits: raw port pair");
         failed = limit_net(shared, directory, limits);
     }

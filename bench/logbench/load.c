@@ -30,6 +30,7 @@
 #define LOAD_BATCH      256u
 #define LOAD_SAMPLES    (1u << 18) /* kept of a client, where they are asked for */
 
+uint64_t load_stamp_key;
 _Atomic uint64_t load_began_ns;
 static _Atomic uint64_t load_stop_ns; /* known before load_began_ns is; UINT64_MAX: not yet */
 
@@ -90,7 +91,7 @@ static void load_record(struct load_client *load, uint64_t now_ns, uint64_t late
 }
 
 /* The time line and the rate go by when an append ended; latency by when it was meant to begin, and
- * of those that failed too. */
+ * of those that timed out too. One that was refused would pass for a fast append. */
 static void load_take(struct load_client *load, const struct leat_result *result, uint64_t now_ns)
 {
     if (load->began_ns == 0 || now_ns < load->began_ns)
@@ -100,7 +101,7 @@ static void load_take(struct load_client *load, const struct leat_result *result
     if (result->error != LEAT_OK) {
         load->errors++;
         load->first_error = load->first_error ? load->first_error : result->error;
-        if (result->user >= load->began_ns)
+        if (result->user >= load->began_ns && latency_ns > LOAD_TIMEOUT_NS / 2)
             load_record(load, now_ns, latency_ns); /* it waited as long */
         return;
     }
@@ -204,8 +205,9 @@ static int load_start(struct load_client *load, struct leat_client *client, uint
         uint64_t intended = options->rate ? load_due_ns(load, load->started) : now_ns;
         if (intended > now_ns)
             break;
-        if (options->size_bytes >= sizeof(intended))
-            memcpy(bytes, &intended, sizeof(intended));
+        uint64_t stamp = intended ^ load_stamp_key;
+        if (options->size_bytes >= sizeof(stamp))
+            memcpy(bytes, &stamp, sizeof(stamp));
         int rc = load_append(load, client, bytes, intended);
         if (rc == LEAT_EAGAIN)
             break;
@@ -297,6 +299,7 @@ static int load_loop(struct load_client *load, struct leat_client *client, uint8
                                   load_wait_ns(load, client, now_ns, stopping))
                       : leat_poll(client, results, LOAD_BATCH);
         now_ns = leat_clock_monotonic_ns();
+        load->looked_ns = waits ? now_ns : load->looked_ns; /* who waits is not away */
         for (int i = 0; i < count; i++)
             load_take(load, &results[i], now_ns);
         if (blocks)

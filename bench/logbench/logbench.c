@@ -44,11 +44,10 @@ static int run_limits(struct arguments *arguments)
     return 0;
 }
 
-/* One node needs no port; of others than memif the pair is not measured. */
+/* One node needs no port. */
 static unsigned with_net(const struct bench_options *options, unsigned which)
 {
-    return options->nodes == 1 || strcmp(options->net, "memif") != 0 ? which & ~BENCH_LIMIT_NET
-                                                                     : which | BENCH_LIMIT_NET;
+    return options->nodes == 1 ? which & ~BENCH_LIMIT_NET : which | BENCH_LIMIT_NET;
 }
 
 /* A cluster, unless a running node is attached to, and its logs. */
@@ -207,18 +206,16 @@ static int run_topics(struct arguments *arguments)
     return topics_run(options, &running);
 }
 
-/* Each node has its own disk, so one writer measures this one. */
 static int run_report(struct arguments *arguments)
 {
     struct bench_limits limits = {0};
-    struct bench_options alone = arguments->options;
-    alone.nodes = 1;
+    const struct bench_options *options = &arguments->options;
     arguments->options.intervals = &intervals;
-    if (alone.config && access(alone.config, R_OK) != 0) {
-        fprintf(stderr, "logbench: --config %s: %s\n", alone.config, strerror(errno));
+    if (options->config && access(options->config, R_OK) != 0) {
+        fprintf(stderr, "logbench: --config %s: %s\n", options->config, strerror(errno));
         return 1;
     }
-    if (!alone.no_limits && limits_measure(&alone, with_net(&alone, BENCH_LIMIT_ALL), &limits))
+    if (!options->no_limits && limits_measure(options, BENCH_LIMIT_ALL & ~BENCH_LIMIT_NET, &limits))
         return 1;
     return standard_run(&arguments->options, &running, &limits);
 }

@@ -168,10 +168,7 @@ static void move_report(const struct move *move)
            options->runs, options->replicated ? "replicated" : "durable", options->in_flight, "",
            "p50 ms", "p90 ms", "max ms");
     for (unsigned i = 0; i < FIGURES; i++)
-        printf("  %-46s %9.2f %9.2f %9.2f\n", rows[i][1],
-               us(leat_histogram_at(&move->figures[i], 0.5)) / 1e3,
-               us(leat_histogram_at(&move->figures[i], 0.9)) / 1e3,
-               us(move->figures[i].max_ns) / 1e3);
+        print_times(rows[i][1], &move->figures[i]);
     printf("  the move's gap is %.2f times the transfer's\n", ratio);
     if (move->errors > 0)
         printf("  %lu appends failed\n", (unsigned long)move->errors);

@@ -75,7 +75,8 @@ static void disk_of(const char *directory, char *text, size_t text_bytes)
         if (sscanf(line, "%255s %255s %63s", device, mount, type) != 3)
             continue;
         size_t length = strlen(mount);
-        if (strncmp(real, mount, length) == 0 && length >= best) {
+        if (strncmp(real, mount, length) == 0 && length >= best &&
+            (length == 1 || real[length] == '/' || real[length] == '\0')) {
             best = length;
             snprintf(text, text_bytes, "%.150s %.60s", device, type);
         }
@@ -141,6 +142,7 @@ void add_known(cJSON *object, const char *name, double value)
 cJSON *limits_json(const struct bench_limits *limits)
 {
     cJSON *object = cJSON_CreateObject();
+    cJSON_AddNumberToObject(object, "writers", limits->writers);
     add_known(object, "net_rtt_us_p50", us(limits->net_rtt_ns_p50)); /* one node needs no port */
     cJSON_AddNumberToObject(object, "disk_write_us_p50", us(limits->disk_ns_p50));
     cJSON_AddNumberToObject(object, "disk_write_us_p99", us(limits->disk_ns_p99));
@@ -185,17 +187,16 @@ void print_limits(const struct bench_options *options, const struct bench_limits
         printf("  durable 4 KiB, one writer   %10.2f %10.2f\n"
                "  durable 4 KiB, %u writers    %10.2f %10.2f\n"
                "  the same, begun together    %10.2f %10.2f   until a majority is durable\n",
-               us(limits->disk_ns_p50), us(limits->disk_ns_p99),
-               options->nodes ? options->nodes : 3, us(limits->disk_shared_ns_p50),
-               us(limits->disk_shared_ns_p99), us(limits->disk_majority_ns_p50),
-               us(limits->disk_majority_ns_p99));
+               us(limits->disk_ns_p50), us(limits->disk_ns_p99), limits->writers,
+               us(limits->disk_shared_ns_p50), us(limits->disk_shared_ns_p99),
+               us(limits->disk_majority_ns_p50), us(limits->disk_majority_ns_p99));
     if (limits->disk_read_bytes_s > 0)
         printf("  durable %4u KiB, %u writers, many in flight   %8.1f MB/s\n"
                "  durable 1024 KiB, %u writers, many in flight   %8.1f MB/s\n"
                "  reads of 1024 KiB, one reader                 %8.1f MB/s\n",
-               limits->disk_block_bytes / 1024, options->nodes ? options->nodes : 3,
-               limits->disk_write_bytes_s / 1e6, options->nodes ? options->nodes : 3,
-               limits->disk_write_large_bytes_s / 1e6, limits->disk_read_bytes_s / 1e6);
+               limits->disk_block_bytes / 1024, limits->writers, limits->disk_write_bytes_s / 1e6,
+               limits->writers, limits->disk_write_large_bytes_s / 1e6,
+               limits->disk_read_bytes_s / 1e6);
     if (limits->hiccup_ns_max > 0)
         printf("  a thread that spins was kept from its core for %.1f us at most\n",
                us(limits->hiccup_ns_max));
@@ -240,14 +241,33 @@ const char *over_text(double value, double limit, const char *of)
     return text;
 }
 
+void print_percentile(const struct leat_histogram *latency, double fraction, int width,
+                      double unit_ns)
+{
+    if (percentile_is_known(fraction, latency->count))
+        printf(" %*.*f", width, unit_ns > 1e3 ? 2 : 1,
+               (double)leat_histogram_at(latency, fraction) / unit_ns);
+    else
+        printf(" %*s", width, "-");
+}
+
 void print_latency(const struct bench_result *result)
 {
-    const struct leat_histogram *latency = &result->latency;
+    static const double fractions[] = {0.5, 0.9, 0.99, 0.999, 1};
     printf("    p50 us    p90 us    p99 us  p99.9 us    max us   appends/s  errors\n");
-    printf("%10.1f %9.1f %9.1f %9.1f %9.1f %11.0f %7lu\n", us(leat_histogram_at(latency, 0.5)),
-           us(leat_histogram_at(latency, 0.9)), us(leat_histogram_at(latency, 0.99)),
-           us(leat_histogram_at(latency, 0.999)), us(latency->max_ns),
-           (double)result->appends / result->seconds, (unsigned long)result->errors);
+    for (size_t i = 0; i < sizeof(fractions) / sizeof(fractions[0]); i++)
+        print_percentile(&result->latency, fractions[i], 9, 1e3);
+    printf(" %11.0f %7lu\n", (double)result->appends / result->seconds,
+           (unsigned long)result->errors);
+}
+
+void print_times(const char *what, const struct leat_histogram *times)
+{
+    printf("  %-46s", what);
+    print_percentile(times, 0.5, 9, 1e6);
+    print_percentile(times, 0.9, 9, 1e6);
+    print_percentile(times, 1, 9, 1e6);
+    putchar('\n');
 }
 
 void print_percentile_names(void)
@@ -258,12 +278,8 @@ void print_percentile_names(void)
 
 void print_percentiles(const struct leat_histogram *latency)
 {
-    for (unsigned p = 0; p < PERCENTILES; p++) {
-        if (percentile_is_known(&percentiles[p], latency->count))
-            printf(" %10.1f", us(leat_histogram_at(latency, percentiles[p].fraction)));
-        else
-            printf(" %10s", "-");
-    }
+    for (unsigned p = 0; p < PERCENTILES; p++)
+        print_percentile(latency, percentiles[p].fraction, 10, 1e3);
 }
 
 /* Pairs of fraction and us, as far as there are values for them; the last is the highest. */
@@ -279,20 +295,21 @@ static void add_percentiles(cJSON *row, const struct leat_histogram *latency)
         double pair[] = {fractions[i], us(leat_histogram_at(latency, fractions[i]))};
         cJSON_AddItemToArray(list, cJSON_CreateDoubleArray(pair, 2));
     }
-    double last[] = {count > 0 ? 1 - 1 / (count + 1) : 0, us(latency->max_ns)};
-    cJSON_AddItemToArray(list, cJSON_CreateDoubleArray(last, 2));
+    double last[] = {1 - 1 / (count + 1), us(latency->max_ns)};
+    if (count > 0)
+        cJSON_AddItemToArray(list, cJSON_CreateDoubleArray(last, 2));
 }
 
 void add_latency(cJSON *object, const char *name, const struct leat_histogram *latency)
 {
     cJSON *row = cJSON_AddObjectToObject(object, name);
     cJSON_AddNumberToObject(row, "count", (double)latency->count);
-    cJSON_AddNumberToObject(row, "p50", us(leat_histogram_at(latency, 0.5)));
-    cJSON_AddNumberToObject(row, "p90", us(leat_histogram_at(latency, 0.9)));
-    cJSON_AddNumberToObject(row, "p99", us(leat_histogram_at(latency, 0.99)));
-    cJSON_AddNumberToObject(row, "p999", us(leat_histogram_at(latency, 0.999)));
-    cJSON_AddNumberToObject(row, "p9999", us(leat_histogram_at(latency, 0.9999)));
-    cJSON_AddNumberToObject(row, "max", us(latency->max_ns));
+    for (unsigned p = 0; p < PERCENTILES; p++) {
+        double value_us = us(leat_histogram_at(latency, percentiles[p].fraction));
+        cJSON_AddItemToObject(row, percentiles[p].key,
+                              latency->count > 0 ? cJSON_CreateNumber(value_us)
+                                                 : cJSON_CreateNull());
+    }
     add_percentiles(row, latency);
 }
 
@@ -336,8 +353,9 @@ cJSON *run_json(const struct bench_options *options, const char *what)
         cJSON_AddNumberToObject(network, "delay_us", options->delay_seconds * 1e6);
         cJSON_AddNumberToObject(network, "bottleneck_mbit", options->bottleneck_mbit);
     }
-    if (!options->attach) {
+    if (options->profile)
         cJSON_AddStringToObject(object, "profile", options->profile);
+    if (!options->attach) {
         cJSON_AddStringToObject(object, "idle", place_idle(options));
         cJSON_AddStringToObject(object, "pace", options->pace ? options->pace : "0");
         cJSON_AddBoolToObject(object, "encrypted", options->encrypt);

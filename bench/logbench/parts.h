@@ -31,9 +31,14 @@ void emit(const struct bench_options *options, cJSON *object);
 
 void print_limits(const struct bench_options *options, const struct bench_limits *limits);
 void print_latency(const struct bench_result *result);
+/* A column in `unit_ns`, or a dash if there are too few values for that percentile. */
+void print_percentile(const struct leat_histogram *latency, double fraction, int width,
+                      double unit_ns);
 /* Columns from p50 to the maximum, without a line's end. */
 void print_percentile_names(void);
 void print_percentiles(const struct leat_histogram *latency);
+/* A line with p50, p90 and the maximum, in ms. */
+void print_times(const char *what, const struct leat_histogram *times);
 void print_slowest(const struct bench_result *result);
 /* ", 0.61 ..."; nothing where the limit was not measured. Valid until the next call. */
 const char *over_text(double value, double limit, const char *of);

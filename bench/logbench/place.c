@@ -71,7 +71,7 @@ const char *place_idle(const struct bench_options *options)
 {
     if (options->idle)
         return options->idle;
-    if (options->pace)
+    if (options->pace || options->attach)
         return "block";
     return !place_shares(options) && strcmp(options->profile, "rack") == 0 ? "spin" : "block";
 }

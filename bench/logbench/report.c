@@ -3,6 +3,7 @@
  * What was seen: a table for people, one JSON object for programs.
  */
 #include <stdio.h>
+#include <string.h>
 
 #include "bench.h"
 #include "intervals.h"
@@ -23,14 +24,17 @@ void report_limits(const struct bench_options *options, const struct bench_limit
 }
 
 /* p50 over what the level cannot go below: the shared durable write, or the wire and the hand-over;
- * 0: that was not measured. */
+ * 0: that was not measured, or for another number of nodes. */
 static double ratio_to_limit(const struct bench_options *options, const struct bench_limits *limits,
                              uint64_t p50_ns)
 {
-    if (options->replicated && options->nodes > 1 && limits->net_rtt_ns_p50 == 0)
-        return 0;
-    uint64_t limit = options->replicated ? limits->net_rtt_ns_p50 + limits->shm_rtt_ns_p50
-                                         : limits->disk_shared_ns_p50;
+    uint64_t limit = 0;
+    if (!options->replicated && (options->attach || options->nodes == limits->writers))
+        limit = limits->disk_shared_ns_p50;
+    else if (options->replicated && options->nodes == 1)
+        limit = limits->shm_rtt_ns_p50;
+    else if (options->replicated && limits->net_rtt_ns_p50 != 0)
+        limit = limits->net_rtt_ns_p50 + limits->shm_rtt_ns_p50;
     return limit ? (double)p50_ns / (double)limit : 0;
 }
 
@@ -44,6 +48,14 @@ static void print_rate(const struct bench_options *options, const struct bench_r
         printf("; %lu that were due had not been started at the stop",
                (unsigned long)result->behind);
     printf("\n");
+}
+
+/* For a table without a column of errors. */
+static void print_shortfall(const struct bench_options *options, const struct bench_result *result)
+{
+    print_rate(options, result);
+    if (result->errors > 0)
+        printf("  %lu appends failed\n", (unsigned long)result->errors);
 }
 
 static void print_append(const struct bench_options *options, const struct bench_limits *limits,
@@ -116,13 +128,14 @@ bool report_point(const struct bench_options *options, const struct bench_limits
         if (!headed)
             printf("nodes logs        ack   size inflight clients   appends/s    p50 us    p99 us"
                    "    max us   MB/s\n");
-        printf("%5u %4u %10s %6u %8u %7u %11.0f %9.1f %9.1f %9.1f %6.1f\n", options->nodes,
-               options->logs, options->replicated ? "replicated" : "durable", options->size_bytes,
-               options->in_flight, options->clients, (double)result->appends / result->seconds,
-               us(leat_histogram_at(latency, 0.5)), us(leat_histogram_at(latency, 0.99)),
-               us(latency->max_ns),
-               (double)result->appends * options->size_bytes / result->seconds / 1e6);
-        print_rate(options, result);
+        printf("%5u %4u %10s %6u %8u %7u %11.0f", options->nodes, options->logs,
+               options->replicated ? "replicated" : "durable", options->size_bytes,
+               options->in_flight, options->clients, (double)result->appends / result->seconds);
+        print_percentile(latency, 0.5, 9, 1e3);
+        print_percentile(latency, 0.99, 9, 1e3);
+        print_percentile(latency, 1, 9, 1e3);
+        printf(" %6.1f\n", (double)result->appends * options->size_bytes / result->seconds / 1e6);
+        print_shortfall(options, result);
         if (result->log_gib > 0)
             printf("      behind %u GiB of log; all killed, %.2f s to the first append\n",
                    result->log_gib, result->restart_seconds);
@@ -154,7 +167,7 @@ static void print_replay(const char *from, const struct bench_replay *replay)
             "  replay from %s: nothing, the log is too short; try more --inflight or --seconds\n",
             from);
     else
-        printf("  replay from %s: %.0f records/s, %.1f MB/s, of %lu records\n", from,
+        printf("  replay from %s: %.0f records/s, %.1f MB/s, of %lu reads\n", from,
                per_second(replay, replay->records), per_second(replay, replay->bytes) / 1e6,
                (unsigned long)replay->records);
 }
@@ -164,8 +177,8 @@ static void add_replay(cJSON *object, const char *name, const struct bench_repla
     cJSON *row = cJSON_AddObjectToObject(object, name);
     cJSON_AddNumberToObject(row, "records", (double)replay->records);
     cJSON_AddNumberToObject(row, "seconds", replay->seconds);
-    cJSON_AddNumberToObject(row, "records_per_s", per_second(replay, replay->records));
-    cJSON_AddNumberToObject(row, "bytes_per_s", per_second(replay, replay->bytes));
+    add_known(row, "records_per_s", per_second(replay, replay->records));
+    add_known(row, "bytes_per_s", per_second(replay, replay->bytes));
 }
 
 void report_tail(const struct bench_options *options, const struct bench_result *load,
@@ -186,20 +199,19 @@ void report_tail(const struct bench_options *options, const struct bench_result 
     printf("tail    %u reader%s of %.0f appends/s, %s, %u B\n", options->readers,
            options->readers == 1 ? "" : "s", (double)load->appends / load->seconds,
            options->replicated ? "replicated" : "durable", options->size_bytes);
-    printf("  from sent to read: p50 %.1f us, p99 %.1f us, max %.1f us, of %lu records\n",
-           us(leat_histogram_at(&tail->latency, 0.5)), us(leat_histogram_at(&tail->latency, 0.99)),
-           us(tail->latency.max_ns), (unsigned long)tail->latency.count);
+    printf("  from sent to read, in us: p50");
+    print_percentile(&tail->latency, 0.5, 0, 1e3);
+    printf(", p99");
+    print_percentile(&tail->latency, 0.99, 0, 1e3);
+    printf(", max");
+    print_percentile(&tail->latency, 1, 0, 1e3);
+    printf(", of %lu reads\n", (unsigned long)tail->latency.count);
+    print_shortfall(options, load);
     print_replay("files", &tail->files);
     print_replay("memory", &tail->memory);
 }
 
 /* ---- failover ---- */
-
-static void print_times(const char *what, const struct leat_histogram *times)
-{
-    printf("  %-44s %9.2f %9.2f %9.2f\n", what, us(leat_histogram_at(times, 0.5)) / 1e3,
-           us(leat_histogram_at(times, 0.9)) / 1e3, us(times->max_ns) / 1e3);
-}
 
 void report_failover(const struct bench_options *options, const struct bench_failover *failover)
 {
@@ -221,7 +233,7 @@ void report_failover(const struct bench_options *options, const struct bench_fai
         return;
     printf(
         "failover  %u runs of %s, %u nodes, %s profile, %s, %u in flight, client at another node\n"
-        "  %-44s %9s %9s %9s\n",
+        "  %-46s %9s %9s %9s\n",
         failover->runs, faults[options->fault], options->nodes, options->profile,
         options->replicated ? "replicated" : "durable", options->in_flight, "", "p50 ms", "p90 ms",
         "max ms");
@@ -268,6 +280,8 @@ static void print_sustain(const struct bench_options *options, const struct benc
         printf("  open loop: %u %% of %lu/s offered, %.0f/s done, %lu not started at the stop\n",
                options->share, (unsigned long)sustain->top_rate,
                (double)load->appends / load->seconds, (unsigned long)load->behind);
+    else
+        print_rate(options, load);
     printf("  log: %.1f MB/s written, by all nodes together (%.2f copies)", bytes_s / 1e6,
            sustain->copies);
     printf("%s", over_text(bytes_s, limits->disk_write_bytes_s, " of the disk in such blocks"));
@@ -277,11 +291,16 @@ static void print_sustain(const struct bench_options *options, const struct benc
            (unsigned long)(load->log_bytes >> 20), (unsigned long)sustain->rolls,
            (unsigned long)sustain->trims, (unsigned long)sustain->elections,
            (unsigned long)sustain->campaigns);
-    printf(
-        "  the longest wait %.1f ms; the longest write of a disk %.1f ms, the longest hiccup of a "
-        "thread that\n  spins beside an open loop %.1f ms: at least %.1f ms beyond both",
-        (double)load->latency.max_ns / 1e6, (double)sustain->disk_write_ns_max / 1e6,
-        (double)sustain->hiccup_ns_max / 1e6, (double)beyond(load, sustain) / 1e6);
+    printf("  the longest wait %.1f ms; the longest write of a disk %.1f ms",
+           (double)load->latency.max_ns / 1e6, (double)sustain->disk_write_ns_max / 1e6);
+    if (options->rate > 0)
+        printf(", the longest hiccup of a thread that\n  spins beside an open loop %.1f ms: at "
+               "least %.1f ms beyond both",
+               (double)sustain->hiccup_ns_max / 1e6, (double)beyond(load, sustain) / 1e6);
+    else
+        printf(
+            ": %.1f ms beyond that,\n  with the host's hiccups, which only an open loop measures",
+            (double)beyond(load, sustain) / 1e6);
     if (sustain->worker_away_ns_max > 0)
         printf("; a worker was away for %.1f ms", (double)sustain->worker_away_ns_max / 1e6);
     printf("\n");
@@ -303,7 +322,7 @@ void report_sustain(const struct bench_options *options, const struct bench_limi
     cJSON_AddNumberToObject(object, "copies", sustain->copies);
     cJSON_AddNumberToObject(object, "log_bytes_s_all_nodes", all_nodes_bytes_s(load, sustain));
     cJSON_AddNumberToObject(object, "disk_write_us_max", us(sustain->disk_write_ns_max));
-    cJSON_AddNumberToObject(object, "hiccup_us_max", us(sustain->hiccup_ns_max));
+    add_known(object, "hiccup_us_max", us(sustain->hiccup_ns_max));
     cJSON_AddNumberToObject(object, "campaigns", (double)sustain->campaigns);
     cJSON_AddNumberToObject(object, "worker_away_us_max", us(sustain->worker_away_ns_max));
     cJSON_AddNumberToObject(object, "beyond_us", us(beyond(load, sustain)));
@@ -337,11 +356,31 @@ static const char *const point_after[BENCH_POINTS] = {
     [BENCH_SEEN] = "committed",
 };
 
-static cJSON *point_json(const struct bench_breakdown *breakdown, unsigned point)
+/* With more than three nodes, a point is passed when the followers of a majority have. */
+static const char *point_text(const struct bench_options *options, const char *text)
+{
+    if (options->nodes > 3 && strcmp(text, point_names[BENCH_RECEIVED]) == 0)
+        return "enough followers have it";
+    if (options->nodes > 3 && strcmp(text, point_names[BENCH_FOLLOWER_DURABLE]) == 0)
+        return "on enough followers' disks";
+    return text;
+}
+
+static void print_spread(struct bench_spread spread, uint32_t count)
+{
+    printf(" %10.2f", (double)spread.p50_ns / 1e3);
+    if (percentile_is_known(0.99, count))
+        printf(" %10.2f", (double)spread.p99_ns / 1e3);
+    else
+        printf(" %10s", "-");
+}
+
+static cJSON *point_json(const struct bench_options *options,
+                         const struct bench_breakdown *breakdown, unsigned point)
 {
     cJSON *row = cJSON_CreateObject();
-    cJSON_AddStringToObject(row, "point", point_names[point]);
-    cJSON_AddStringToObject(row, "after", point_after[point]);
+    cJSON_AddStringToObject(row, "point", point_text(options, point_names[point]));
+    cJSON_AddStringToObject(row, "after", point_text(options, point_after[point]));
     cJSON_AddNumberToObject(row, "stage_p50", (double)breakdown->own[point].p50_ns / 1e3);
     cJSON_AddNumberToObject(row, "stage_p99", (double)breakdown->own[point].p99_ns / 1e3);
     cJSON_AddNumberToObject(row, "since_p50", (double)breakdown->since[point].p50_ns / 1e3);
@@ -360,7 +399,7 @@ void report_breakdown(const struct bench_options *options, const struct bench_re
     cJSON *points = cJSON_AddArrayToObject(object, "points_us");
     for (unsigned i = 0; i < BENCH_POINTS; i++) {
         if (breakdown->passed[i])
-            cJSON_AddItemToArray(points, point_json(breakdown, i));
+            cJSON_AddItemToArray(points, point_json(options, breakdown, i));
     }
     cJSON_AddItemToObject(object, "host", host_json(options));
     emit(options, object);
@@ -371,13 +410,16 @@ void report_breakdown(const struct bench_options *options, const struct bench_re
         options->nodes, options->nodes == 1 ? "" : "s", options->net,
         options->replicated ? "replicated" : "durable", options->size_bytes, options->in_flight,
         breakdown->appends, breakdown->missed);
-    printf("  %-26s %10s %10s   %-20s %10s %10s\n", "us", "stage p50", "p99", "after", "in all p50",
+    printf("  %-26s %10s %10s   %-24s %10s %10s\n", "us", "stage p50", "p99", "after", "in all p50",
            "p99");
     for (unsigned i = 0; i < BENCH_POINTS; i++) {
-        if (breakdown->passed[i])
-            printf("  %-26s %10.2f %10.2f   %-20s %10.2f %10.2f\n", point_names[i],
-                   (double)breakdown->own[i].p50_ns / 1e3, (double)breakdown->own[i].p99_ns / 1e3,
-                   point_after[i], (double)breakdown->since[i].p50_ns / 1e3,
-                   (double)breakdown->since[i].p99_ns / 1e3);
+        if (!breakdown->passed[i])
+            continue;
+        printf("  %-26s", point_text(options, point_names[i]));
+        print_spread(breakdown->own[i], breakdown->appends);
+        printf("   %-24s", point_text(options, point_after[i]));
+        print_spread(breakdown->since[i], breakdown->appends);
+        putchar('\n');
     }
+    print_shortfall(options, load);
 }

@@ -43,7 +43,8 @@ static void tail_take(struct tail_reader *self, const struct leat_record *record
         return;
     memcpy(&sent_ns, record->data, sizeof(sent_ns));
     uint64_t now_ns = leat_clock_monotonic_ns();
-    if (sent_ns >= began_ns && sent_ns <= now_ns) /* the log of --target may have other writers */
+    sent_ns ^= load_stamp_key; /* which makes any other writer's bytes a time outside this run */
+    if (sent_ns >= began_ns && sent_ns <= now_ns)
         leat_histogram_record(&self->latency, now_ns - sent_ns);
 }
 
@@ -89,61 +90,65 @@ static void *tail_thread(void *context)
 
 /* ---- replay ---- */
 
-/* Reads the records of offsets [from, to) at one go. False: an error, said. */
-static bool replay(struct leat_client *client, uint32_t log, const struct bench_options *options,
-                   uint64_t from, uint64_t to, struct bench_replay *sum)
+/* Reads at one go from *offset on, up to the first record at `end_pos` or beyond, or to the offset
+ * `end`. Leaves the offset of the first record that it has not counted. */
+static int replay(struct leat_client *client, uint32_t log, const struct bench_options *options,
+                  uint64_t *offset, uint64_t end_pos, uint64_t end, struct bench_replay *sum)
 {
     struct leat_reader *reader;
     struct leat_record record;
-    if (from >= to)
-        return true;
-    int rc = leat_reader_open(client, log, LEAT_FROM_OFFSET, from, level_of(options), &reader);
-    if (rc != LEAT_OK) {
-        fprintf(stderr, "logbench: replay: %s\n", leat_error_text(rc));
-        return false;
+    if (*offset >= end)
+        return LEAT_OK;
+    int rc = leat_reader_open(client, log, LEAT_FROM_OFFSET, *offset, level_of(options), &reader);
+    if (rc != LEAT_OK)
+        return rc;
+    uint64_t begin_ns = leat_clock_monotonic_ns(), bytes = 0, records = 0, next = *offset;
+    while (next < end && !bench_interrupted &&
+           (rc = leat_reader_wait(reader, TAIL_WAIT_NS, &record)) == LEAT_OK &&
+           record.position < end_pos) {
+        records++;
+        bytes += record.length;
+        next = record.offset + 1;
     }
-    uint64_t begin_ns = leat_clock_monotonic_ns(), bytes = 0, records = 0;
-    do {
-        rc = leat_reader_wait(reader, TAIL_WAIT_NS, &record);
-        records += rc == LEAT_OK;
-        bytes += rc == LEAT_OK ? record.length : 0;
-    } while (rc == LEAT_OK && record.offset + 1 < to && !bench_interrupted);
+    sum->seconds += records > 0 ? (double)(leat_clock_monotonic_ns() - begin_ns) / 1e9 : 0;
     sum->records += records;
     sum->bytes += bytes;
-    sum->seconds += (double)(leat_clock_monotonic_ns() - begin_ns) / 1e9;
-    if (rc != LEAT_OK)
-        fprintf(stderr, "logbench: replay: %s\n", leat_error_text(rc));
+    *offset = next;
     leat_reader_close(reader);
-    return rc == LEAT_OK;
+    return rc;
 }
 
-/* The records are of one size, so positions and offsets keep step: what lies two arenas back is in
- * files only, what lies half an arena back is in memory. */
-static bool replay_all(struct leat_client *client, uint32_t log,
-                       const struct bench_options *options, struct bench_tail *tail)
+static uint64_t position_before(uint64_t position, uint64_t bytes)
+{
+    return position > bytes ? position - bytes : 0;
+}
+
+/* What lies two arenas back is in files only, and what lies half an arena back is in memory. The
+ * log of --target may have records of any size, so only their positions tell. */
+static int replay_all(struct leat_client *client, uint32_t log, const struct bench_options *options,
+                      struct bench_tail *tail)
 {
     struct leat_log_info info;
     struct leat_reader *reader;
+    struct bench_replay between = {0};
     uint64_t end_pos, end;
     int rc = leat_tail(client, log, level_of(options), &end_pos, &end);
     if (rc == LEAT_OK)
         rc = leat_log_info(client, log, &info);
     if (rc == LEAT_OK)
         rc = leat_reader_open(client, log, LEAT_FROM_START, 0, level_of(options), &reader);
-    if (rc != LEAT_OK) {
-        fprintf(stderr, "logbench: replay: %s\n", leat_error_text(rc));
-        return false;
-    }
-    uint64_t first = leat_reader_offset(reader);
+    if (rc != LEAT_OK)
+        return rc;
+    uint64_t offset = leat_reader_offset(reader);
     leat_reader_close(reader);
-    double per_byte = (double)(end - first) / (double)(end_pos - info.begin_position);
-    uint64_t hot = (uint64_t)(per_byte * (double)info.arena_bytes / 2);
-    uint64_t cold_end = end - first > 4 * hot ? end - 4 * hot : first;
-    bool good = replay(client, log, options, first, cold_end, &tail->files);
-    for (unsigned i = 0; i < TAIL_REPLAYS && good; i++)
-        good =
-            replay(client, log, options, end - first > hot ? end - hot : first, end, &tail->memory);
-    return good;
+    rc = replay(client, log, options, &offset, position_before(end_pos, 2 * info.arena_bytes), end,
+                &tail->files);
+    if (rc == LEAT_OK)
+        rc = replay(client, log, options, &offset, position_before(end_pos, info.arena_bytes / 2),
+                    end, &between);
+    for (unsigned i = 0; i < TAIL_REPLAYS && rc == LEAT_OK; i++)
+        rc = replay(client, log, options, &(uint64_t){offset}, end_pos, end, &tail->memory);
+    return rc;
 }
 
 /* Returns how many follow. */
@@ -179,6 +184,7 @@ int tail_run(const struct bench_options *options, const struct bench_cluster *cl
     struct leat_client *client;
     atomic_bool stop = false;
     memset(ret_tail, 0, sizeof(*ret_tail));
+    arc4random_buf(&load_stamp_key, sizeof(load_stamp_key));
     for (unsigned i = 0; i < options->readers; i++)
         readers[i] = (struct tail_reader){.options = options,
                                           .socket = attach.socket,
@@ -193,7 +199,7 @@ int tail_run(const struct bench_options *options, const struct bench_cluster *cl
     if (failed || bench_interrupted || leat_attach(&attach, &client) != LEAT_OK)
         return 1;
     progress(options, "replaying");
-    failed = !replay_all(client, cluster->log_ids[0], options, ret_tail);
+    int rc = replay_all(client, cluster->log_ids[0], options, ret_tail);
     leat_detach(client);
-    return failed;
+    return rc == LEAT_OK ? 0 : bench_fail("replay", rc);
 }

@@ -116,7 +116,7 @@ static int txns_run(struct txn_bench *bench, struct leat_client *client, uint32_
         for (int i = 0; i < count; i++) {
             committed += results[i].error == LEAT_OK;
             bench->errors += results[i].error != LEAT_OK;
-            if (figures)
+            if (figures && results[i].error == LEAT_OK)
                 leat_histogram_record(&figures->latency, now_ns - results[i].user);
         }
         if (!waits)

@@ -110,7 +110,7 @@ const char options_usage[] =
     "  --idle-logs N     beside the measured one [10000]\n"
     "  --readers N       threads that follow [1]\n"
     "  --logs N          the appends go round over N logs, all led by the clients' node [1]\n"
-    "  --partitions N    append: with keys of 8 bytes, to the topic logbench-N\n"
+    "  --partitions N    append: with keys of 8 bytes, to a new topic of N partitions\n"
     "  --linger TIME     with --partitions: gather records by partition for up to TIME [0]\n"
     "  --over WHAT       logs, nodes, clients or length alone [scale: all]\n"
     "  --length SIZE,... of the log on each of three nodes, in whole GiB [1GiB]\n"

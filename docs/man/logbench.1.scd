@@ -35,9 +35,9 @@ or 600s. *--pace* _TIME_ sets the nodes' *worker.pace* to 100us, 250us, 500us, 1
 veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and *af_packet* needs root or user namespaces.
 
 *limits*
-	Measures the host without Leat: round trips over shared memory and over the raw port, a durable
-	4 KiB write alone and with one writer per node, disk bandwidth, and the pauses of a spinning
-	thread.
+	Measures the host without Leat: round trips over shared memory and, with *memif*, over the raw
+	port, a durable 4 KiB write alone and with one writer per node, disk bandwidth, and the pauses of a
+	spinning thread. With *--attach*, the limits have one writer, because each node has its own disk.
 
 *append*
 	Measures the latency and rate of appends. A timeline in steps of 100 ms marks new segments, trims
@@ -52,7 +52,8 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 	shares the host's cores, so compare with *--loss 0*. It needs one worker, and a network other than *memif*.
 
 *tail*
-	Measures readers that follow the log during appends, and then one that replays it.
+	Measures readers that follow the log during appends, and then one that replays it. The
+	latency covers only logbench's own records, once for each reader.
 
 *call*
 	Measures the latency and rate of calls to a replicated service. See *CALLS*.
@@ -63,10 +64,11 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 
 *compare*
 	Sets two files of *--json* output side by side: rates, percentiles and failures. It reads the
-	output of *call*, *append*, *sweep* and *report*, and matches their loads. If each file has one
-	load, it compares those even if they differ.
+	output of *call*, *append*, *tail*, *sweep* and *report*, and matches their loads. If each file has one
+	load, it compares those even if they differ. Of *tail*, it compares the appends and the reads.
 
-	Runs of the same load in one file are repetitions. A figure is then their median, and its spread
+	Runs of the same load in one file are repetitions, and must not differ in their service or in the
+	cluster's settings. A figure is then their median, and its spread
 	is their range. The spread of a single run is the range of its seconds, which misses what varies
 	from run to run. B is called better or worse only if the two ranges are more than 2% apart.
 
@@ -81,7 +83,7 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 	and 4,096 in flight. Each of the four also has 288 bytes at 1,000, 10,000, 100,000, 500,000 and
 	1,000,000 a second. Below feature level 6, the calls are left out.
 
-	The page also has this host's hardware, its bare disk write, and the findings of *leat doctor*
+	The page also has the node's profile, this host's hardware, its bare disk write, and the findings of *leat doctor*
 	for the node of *--config*. The round trip to each peer is the lowest moving average that the
 	node's own link showed. *leat doctor --link* measures the wire between stopped nodes.
 
@@ -96,7 +98,7 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 	Appends to a log with a small retention (*--retain*), so that segments are trimmed and recycled.
 	*--share* first measures the top rate, then offers that percentage of it. The result compares
 	the bytes written with the disk's bandwidth, and the longest append with the longest disk write
-	and pause. It also counts elections, and prints their log lines on stderr.
+	and, in an open loop, the longest pause of the host. It also counts elections, and prints their log lines on stderr.
 
 *failover*
 	Repeatedly kills or pauses the leader, or transfers leadership. Measures how long a client at
@@ -215,25 +217,27 @@ The output has a row for each outcome, with its own count and latencies:
 
 Latency covers every append or call that was due within the measured time. Those in flight at the end
 are awaited. With *--rate* or *--share*, latency counts from when a request was due, so a stall shows
-in every request that it held back. One that was never started counts with its age. Each step of the
+in every request that it held back. One that was never started counts with its age, and so does an
+append that timed out. One that was refused counts only as an error. Each step of the
 appends' timeline shows the longest wait that overlapped it.
 
-A latency is at most 1/64 too high. The tables of *call* and *report* have a dash for a percentile
-with too few requests: p99.99 needs 10,000.
+A latency is at most 1/64 too high. The tables have a dash for a percentile with too few requests:
+p99.99 needs 10,000. The JSON gives the nearest of the _count_ values instead, which is then the highest.
 
 With more than 64 logs per worker, the nodes get a larger journal, as *leat.yaml*(5) advises.
 
 # OUTPUT
 
 The default is a table. *--json* prints one object, or one per line for *sweep*, *scale*, *report* and *compare*. A
-field's name ends in its unit. *--html* _FILE_ also writes a self-contained page: a summary with the
+field's name ends in its unit, and a figure that was not measured is null. _nodes_ leaves out client
+nodes. *--html* _FILE_ also writes a self-contained page: a summary with the
 date and version, then charts and tables.
 
 The field _bench_ tells the kinds of object apart. *report* prints those of *append*, then those of
 *call*, and last one with _peers_ and _doctor_. An object of *call* has _calls_per_s_, _latency_us_,
 _rejected_, _errors_, _behind_ (never sent) and _sessions_lost_. If there are any, it also has
 _rejected_us_, _first_rejection_, _errors_us_ and _first_error_. _seconds_us_ has the percentiles of
-each second.
+each second, or null if it had too few requests.
 
 With *append* and *call*, *--hdr* _PREFIX_ also writes two files for HdrHistogram's tools.
 _PREFIX_.hgrm is the percentile distribution, in microseconds. _PREFIX_.hlog is the interval log,

@@ -125,6 +125,14 @@ def runs_are_compared(cluster: Cluster) -> None:
     check("B is" not in compared(made_up(100) * 2, made_up(101.5) * 2), "one bucket is no difference")
     pretty = b"\xef\xbb\xbf" + json.dumps(json.loads(made_up(50, 5)), indent=1).encode()
     check("B is better" in compared(made_up(1) + made_up(100, 5), pretty, saying="only a has"), "loads are matched")
+    tails = [made_up(100, bench="tail", follow_us={"count": 20, "p50": p50}) * 2 for p50 in (200, 20000)]
+    table = compared(*tails)
+    check(re.search(r"append p50 us .* \+0.0%", table), table)
+    check(re.search(r"read p50 us .* \+9900.0% +B is worse", table), table)
+    compared(made_up(1, readers=2) + made_up(1, readers=3), made_up(1, readers=2), saying="only a has: call, 3 readers")
+    compared(made_up(1, net="udp") + made_up(1, net="memif"), made_up(1), code=1,
+             saying="a:2: this run differs in 'net'")
+    compared(made_up(1, service="logbench-1") + made_up(1, service="logbench-2"), made_up(1))
     compared(made_up(1, 1) + made_up(1, 2), made_up(1, 3), code=1, saying="no load in common")
     for data, saying in ((b"", "b is empty"), (made_up(1) + b"call  an echo", "b:2: expected"),
                          (b'{"bench":"limits"}', "no latencies")):
@@ -270,8 +278,16 @@ def an_attached_run_has_its_own_log(cluster: Cluster) -> None:
             same(program.communicate(timeout=WAIT)[1], "logbench: interrupted\n", "its last words")
     same((own_logs(cluster), ask(node, "tail-position", "default")["next_offset"]), ([], 0), "what is left")
     bench(cluster, *append, *load, "--target", "none", code=1, saying="the log none")
-    bench(cluster, *append, "--attach", node.socket, "--rate", 100, "--target", "default", *BRIEF)
-    check(ask(node, "tail-position", "default")["next_offset"] > 0, "the named log has no records")
+    named = "--attach", node.socket, "--rate", 100, "--target", "default"
+    table = bench(cluster, *append, *named, *BRIEF)
+    check(re.search(r"errors\n +[\d.]+ +[\d.]+ +- +- +[\d.]+ ", table), f"50 appends have no p99: {table}")
+    end = ask(node, "tail-position", "default")["next_offset"]
+    check(end > 0, "the named log has no records")
+    with started(cluster, *append, *named, "--seconds", "1h"):
+        until(lambda: ask(node, "tail-position", "default")["next_offset"] > end, "the other writer")
+        run = json.loads(bench(cluster, "tail", *named, *BRIEF, "--json"))
+    same(run["follow_us"]["count"], run["latency_us"]["count"] - run["behind"], "the reads beside another writer")
+    same((run["profile"], run["replay"]["files"]["records_per_s"]), ("development", None), "the labels")
 
 
 def the_feature_level_stays(cluster: Cluster) -> None:

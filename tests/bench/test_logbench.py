@@ -63,6 +63,14 @@ def accounted(seen, rate, seconds):
     check(abs(told - due) <= 4, f"{due} were due, {told} are accounted for: {seen}")
 
 
+def limits_fit_their_labels(folder):
+    """Only memif has a raw pair, and writes of three say nothing of one node."""
+    rows = [json.loads(line) for line in run(folder, "sweep", "--local", "3,1", "--net", "udp", "--ack", "durable", "--size", "64",
+                                             "--inflight", "1", "--clients", "1", "--json").stdout.splitlines()]
+    check([(row["limits"]["writers"], row["limits"]["net_rtt_us_p50"], row["ratio_to_limit"] is None) for row in rows] ==
+          [(3, None, False), (3, None, True)], f"{rows}")
+
+
 def open_loop(folder):
     """What is asked for is accounted for, where it can be done and where it cannot."""
     seen = measured(folder, "append", "--local", "1", "--rate", "500", "--inflight", "64", "--seconds", "2", *MEMORY,
@@ -193,7 +201,8 @@ def breakdown(folder):
     on_disk = ["on the leader's disk", "on a follower's disk"]
     for words, points in (([*MEMORY], on_way), ([], on_way[:3] + on_disk + on_way[3:]),
                           (["--local", "1"], [on_way[0], on_disk[0], *on_way[3:]]),
-                          (["--inflight", "64", "--local", "5", *MEMORY], on_way)):
+                          (["--inflight", "64", "--local", "5", *MEMORY],
+                           [*on_way[:2], "enough followers have it", *on_way[3:]])):
         seen = measured(folder, "breakdown", "--seconds", "0.5", *words)
         check([p["point"] for p in seen["points_us"]] == points, f"{words}: points {seen['points_us']}")
         check(seen["traced"] > 0.9 * min(seen["appends"] - seen["inflight"], 1 << 18) and seen["missed"] < 0.1 * seen["traced"],
@@ -234,6 +243,7 @@ def sustain(folder):
           f"limits: {limits}")
     check(limits["disk_block_bytes"] == 16384, f"of another size: {limits}")
     check(seen["disk_write_us_max"] > 0 and seen["share"] == seen["top_rate"] == 0, f"waits: {seen}")
+    check(seen["hiccup_us_max"] is None, f"a closed loop measures no hiccups: {seen}")
     text = run(folder, "sustain", "--local", "1", "--seconds", "1", "--share", "25", "--inflight", "16", *MEMORY, "--no-limits")
     check("campaigns in any log: 0" in text.stdout and "open loop 0.0 ms" not in text.stdout, f"what was watched: {text.stdout}")
     check("25 % of" in text.stdout and "takes more --seconds" in text.stderr, f"for people: {text.stdout} {text.stderr}")
@@ -545,7 +555,8 @@ def page(folder):
         check(os.listdir(place) == ["page.html"], f"left: {os.listdir(place)}")
 
 
-TESTS = [appends, networks, open_loop, stall_within, stall_at_the_end, lost_at_the_end, tail, counted_by_the_log, replay_of_files, breakdown, sustain,
+TESTS = [appends, networks, limits_fit_their_labels, open_loop,
+         stall_within, stall_at_the_end, lost_at_the_end, tail, counted_by_the_log, replay_of_files, breakdown, sustain,
          sustain_sees_a_stall, sustain_counts_what_is_written, elections_are_marked, failover, sweep, sweep_outlasts_a_stall, scale, page,
          refused, unused, interrupted, interrupted_in_its_load, unread, killed]
 
