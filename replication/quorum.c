@@ -48,6 +48,11 @@ bool quorum_is_met(const struct leat_core *core, uint64_t members)
            (core->old_voters.count == 0 || half_is_met(&core->old_voters, members));
 }
 
+bool leat_quorum_is_met(const struct leat_core *core, uint64_t members)
+{
+    return quorum_is_met(core, members);
+}
+
 /* Half of an even number of voters meets every majority, so that many intact ones suffice. */
 static bool half_elects(const struct leat_core_half *half, uint64_t granted, uint64_t amnesiac,
                         bool by_amnesiacs)

@@ -2,6 +2,8 @@
  *
  * When a leader hands over its log, and to whom. The monitor's findings are made up.
  */
+#include <stdio.h>
+
 #include "../unit_test.h"
 #include "fitness.h"
 #include "logs.h"
@@ -19,7 +21,9 @@ static struct peer_table peers;
 static struct log_table logs = {.env = &env, .peers = &peers};
 static struct node_log led;
 static struct leat_estimate ways[VOTERS][VOTERS];
+static struct leat_arena_header header;
 static int successor;
+static char said[160];
 
 /* ---- fakes ---- */
 
@@ -92,7 +96,11 @@ bool leat_storage_lacks_space(const struct leat_storage *storage, uint32_t log)
 void logger_limited(struct node_logger *out, struct logger_rate *rate, uint64_t now_ns,
                     enum leat_config_severity severity, const char *format, ...)
 {
-    (void)out, (void)rate, (void)now_ns, (void)severity, (void)format;
+    va_list arguments;
+    (void)out, (void)rate, (void)now_ns, (void)severity;
+    va_start(arguments, format);
+    (void)vsnprintf(said, sizeof(said), format, arguments);
+    va_end(arguments);
 }
 
 void heartbeat_catch_up(struct node_log *log)
@@ -138,12 +146,16 @@ static int setup(void **state)
     led.table = &logs;
     led.group.placement.leader_id = SELF + 1;
     led.arena.arena_bytes = 1u << 20;
+    led.arena.header = &header;
+    header.horizon.value = 0;
     led.core.role = LEAT_LEADER;
     led.core.term = logs.reigns[0].term = 1;
     led.core.term_end = led.core.commit_d = led.core.memory_pos = led.chain.position = 64;
     led.core.transfer_to = LEAT_CORE_NOBODY;
     led.core.config.election_min_ns = 1;
     led.core.members = led.core.voters.mask = (1u << VOTERS) - 1;
+    led.core.voters.count = VOTERS;
+    led.core.whole = UINT64_MAX;
     led.core.followers = led.core.members & ~leat_member_bit(SELF);
     logs.all[0] = &led;
     for (unsigned member = 0; member < VOTERS; member++) {
@@ -194,6 +206,8 @@ static void a_lossy_port_is_left_after_a_second(void **state)
     make_port_lossy();
     assert_int_equal(successor_after(4, leat_member_bit(HOST)), NOBODY);
     assert_int_equal(successor_after(1, leat_member_bit(HOST)), HOST);
+    assert_string_equal(said, "log 0: transferring leadership to node 2: that node commits sooner, "
+                              "with a better disk or better links");
 }
 
 static void a_host_counts_until_it_has_been_idle(void **state)
@@ -267,6 +281,47 @@ static void a_stuck_disk_with_a_full_arena_is_left_for_any_voter(void **state)
     assert_int_equal(successor_of_hung_disk(), HOST);
 }
 
+/* Nothing commits: this disk hangs, and the third voter's next bytes are only on it. */
+static void leave_third_behind(void)
+{
+    env.disk.hangs = true;
+    env.disk.write_us = 1500000;
+    led.core.durable_pos = header.horizon.value = 64;
+    led.core.memory_pos = led.chain.position = 128;
+    led.core.peers[HOST].memory_pos = led.core.peers[HOST].durable_pos = 128;
+    led.core.peers[THIRD].durable_pos = 0;
+}
+
+static void a_hung_disk_is_left_for_a_voter_that_is_behind(void **state)
+{
+    (void)state;
+    leave_third_behind();
+    assert_int_equal(successor_after(1, leat_member_bit(SELF)), HOST);
+    assert_string_equal(said, "log 0: transferring leadership to node 2: this node's disk hangs, "
+                              "and another node needs records from it");
+}
+
+static void a_hung_disk_is_left_for_a_voter_that_has_only_a_cache(void **state)
+{
+    (void)state;
+    leave_third_behind();
+    led.core.peers[THIRD] =
+        (struct leat_core_peer){.matched = true, .misnamed = true, .memory_pos = 128};
+    assert_int_equal(successor_after(1, leat_member_bit(SELF)), HOST);
+}
+
+/* This leader can still commit in memory, and answer readers. */
+static void a_hung_disk_stays_if_the_others_cannot_elect(void **state)
+{
+    (void)state;
+    leave_third_behind();
+    led.core.peers[THIRD].amnesiac = true;
+    assert_int_equal(successor_after(4, leat_member_bit(HOST)), NOBODY);
+    led.core.peers[THIRD].amnesiac = false;
+    peers.all[THIRD].links[0].fitness_flags = LEAT_FITNESS_DISK_STUCK;
+    assert_int_equal(successor_after(4, leat_member_bit(HOST)), NOBODY);
+}
+
 static void the_balancer_waits_for_the_disks_of_both_leaders(void **state)
 {
     (void)state;
@@ -309,6 +364,9 @@ int main(void)
         cmocka_unit_test_setup(a_hung_disk_is_not_left_during_an_outage, setup),
         cmocka_unit_test_setup(a_sleeping_log_leaves_a_hung_disk_when_its_host_is_forgotten, setup),
         cmocka_unit_test_setup(a_stuck_disk_with_a_full_arena_is_left_for_any_voter, setup),
+        cmocka_unit_test_setup(a_hung_disk_is_left_for_a_voter_that_is_behind, setup),
+        cmocka_unit_test_setup(a_hung_disk_is_left_for_a_voter_that_has_only_a_cache, setup),
+        cmocka_unit_test_setup(a_hung_disk_stays_if_the_others_cannot_elect, setup),
         cmocka_unit_test_setup(the_balancer_waits_for_the_disks_of_both_leaders, setup),
         cmocka_unit_test_setup(sound_disks_move_no_log, setup),
     };

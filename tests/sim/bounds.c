@@ -110,6 +110,8 @@ static const struct sim_bounds table[] = {
     {"sick_follower", 0, 1, SIM_ANY},
     {"sick_then", 0, 3, SIM_ANY},
     {"sick_far", 0, 1, SIM_ANY},
+    {"sick_behind", 0, 1, SIM_ANY},
+    {"sick_host_leads", 0, 1, SIM_ANY},
     {"sick_replicas", 0, 5, SIM_ANY},
     {"counts_sickness", 0, 2, SIM_ANY},
     {"cures", 0, 3, SIM_ANY},

@@ -220,6 +220,8 @@
     X(sick_ms, "profile sick: how long the fault lasts")                                           \
     X(sick_all, "profile sick: 1 if every node has it")                                            \
     X(sick_then, "profile sick: 1 the fault comes back, 2 the leader dies, 3 the relay dies")      \
+    X(sick_behind, "profile sick: 1 if a follower lacks more than the arena at the fault")         \
+    X(sick_host_leads, "profile sick: 1 if the client runs on the leader's host")                  \
     X(sick_far, "profile sick: 1 if at last a follower is distant, and the leader dies")           \
     X(sick_replicas, "profile sick: of the client's log; 0: the default")                          \
     X(sick_follower, "profile sick: 1 if a follower has it")                                       \

@@ -27,7 +27,7 @@ sim_sources = files(
   'checks/check.c', 'checks/check_base.c', 'checks/check_frames.c', 'checks/check_journal.c', 'checks/check_lives.c',
   'checks/check_names.c', 'checks/check_rules.c', 'checks/check_said.c', 'checks/check_txn.c', 'checks/check_words.c',
   'checks/configs.c', 'checks/converge.c', 'checks/copies.c', 'checks/digests.c', 'checks/expulsion.c',
-  'checks/leaderless.c',
+  'checks/leaderless.c', 'checks/stuck.c',
   'checks/client_nodes.c', 'checks/footprint.c', 'checks/ledger.c', 'checks/overflows.c', 'checks/roster.c', 'checks/sealing.c',
   'checks/check_transport.c', 'checks/costs.c', 'checks/traffic.c', 'actors/senders.c', 'actors/witness.c', 'faults/stand_ins.c',
   'checks/spread.c', 'checks/check_tier.c', 'checks/check_cut.c', 'checks/check_holds.c', 'actors/backups.c',

@@ -23,6 +23,7 @@
 #include "sickness.h"
 #include "stand_ins.h"
 #include "streams.h"
+#include "stuck.h"
 #include "backups.h"
 #include "tiers.h"
 #include "transact.h"
@@ -72,11 +73,24 @@ static bool all_listen(const char **ret_why)
 static unsigned stuck_node;
 static uint32_t stuck_names[LEDGER_LOGS_MAX]; /* of its replicas, when its disk got stuck */
 
+static void stay_stuck(void)
+{
+    check_leaderless();
+    cluster.nodes[stuck_node].host.stuck_until_ns = world.now_ns + 2 * STEP_NS;
+}
+
+static bool has_handed_over(const char **ret_why)
+{
+    (void)ret_why;
+    stay_stuck();
+    return stuck_has_handed_over();
+}
+
 static bool answered_all_the_same(const char **ret_why)
 {
-    cluster.nodes[stuck_node].host.stuck_until_ns = world.now_ns + 2 * STEP_NS;
-    *ret_why = "appends have not ended";
-    return clients_are_done();
+    stay_stuck();
+    *ret_why = clients_are_done() ? "the others do not commit" : "appends have not ended";
+    return clients_are_done() && stuck_writes_are_committed();
 }
 
 /* A stuck disk cannot create a mirror, or a replica that the node was given only afterwards. */
@@ -93,22 +107,21 @@ static void run_stuck(void)
 {
     uint64_t begun_ns = world.now_ns, handed_ns = 16 * draw.election_ms * SIM_MS;
     const char *why = "";
-    if (!check_leader(1, &stuck_node) || !check_may_be_stuck(stuck_node) ||
-        configs_majority_awaits_a_copy_from(stuck_node))
+    if (!check_leader(1, &stuck_node) || !check_may_be_stuck(stuck_node))
         return;
+    stuck_begin(stuck_node);
     fault_counts.stuck++;
     for (uint32_t id = 0; id <= draw.logs; id++)
         stuck_names[id] = check_log_exists(id) ? roster_name(id, stuck_node) : LEAT_NAME_MIRROR;
     cluster.nodes[stuck_node].host.stuck_until_ns = begun_ns + SIM_S + handed_ns;
     clients_close(needs_stuck_disk);
     world_run(begun_ns + SIM_S - SIM_MS);
-    check_stuck_begin(stuck_node);
-    for (uint64_t left_ns = handed_ns; left_ns > 0;) {
-        left_ns -= left_ns < STEP_NS ? left_ns : STEP_NS;
-        world_run(begun_ns + SIM_S + handed_ns - SIM_MS - left_ns);
-        check_stuck_look(stuck_node);
-    }
-    check_stuck_end(stuck_node);
+    stuck_note_writes();
+    world_run(begun_ns + SIM_S + handed_ns - SIM_MS);
+    uint64_t grace_ns = stuck_note_deadline();
+    if (!stuck_has_handed_over() && !run_until(has_handed_over, grace_ns, &why) && !world.failed)
+        world_fail("L4", "node %u leads on, and its disk is stuck; the others are well",
+                   stuck_node + 1);
     if (!run_until(answered_all_the_same, CONVERGE_NS, &why) && !world.failed) {
         clients_trace();
         world_fail("L4", "the disk of node %u is stuck, and %s; the others are well",

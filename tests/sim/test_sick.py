@@ -64,6 +64,13 @@ def leader(_, fault, **settings):
     assert (counts["leads"], counts["changes"], counts["changes_afterwards"]) == (0, 1, 1)
 
 
+def behind(_, **settings):
+    """The leader's disk gets stuck while a follower needs bytes from it, so nothing commits until the third leads."""
+    counts = run("stuck_disk", sick_behind=1, sick_record_bytes=4000, **settings)
+    assert (counts["leads"], counts["changes"]) == (0, 1)
+    assert counts["rate"] >= 0.8 * dead_rate(counts["local"], sick_record_bytes=4000)
+
+
 def link(_, fault, **settings):
     """The link between the client's host and the leader is bad, and the third node relays."""
     assert check_rate_and_cause(fault, **settings)["changes"] <= 1
@@ -148,6 +155,8 @@ CASES = [
     *((leader, {"fault": fault, "sick_sliding": 1}) for fault in OF_THE_LEADER),
     *((link, {"fault": fault, "sick_sliding": 1}) for fault in OF_A_LINK),
     (before_the_balancer, {}),
+    *((behind, {"balance_after_ms": after_ms}) for after_ms in (0, 1000)),
+    (behind, {"sick_host_leads": 1}),
     *((link, {"fault": fault}) for fault in OF_A_LINK),
     (link, {"fault": "cut_link", "encrypt": 1}),
     (link, {"fault": "cut_receiving", "rack_timers": 0}),

@@ -1,17 +1,58 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Every handover that no operator has asked for. A drained leader, or one for which fitness.h knows
- * a better voter, hands over all of its logs at once. Other leaders go where the placement prefers
- * them, one log a second. Worker's thread.
- * Tests: tests/sim/test_sick.py, tests/sim/test_cures.py,
+ * Every handover that no operator has asked for. balance_decide() returns its reason and the
+ * successor, and balance_hand_over() logs and begins it. A drained leader, one with a bad disk, or
+ * one for which fitness.h knows a better voter, hands over all of its logs at once. Other leaders
+ * go where the placement prefers them, one log a second. Worker's thread.
+ * Tests: tests/node/test_handovers.c, tests/sim/test_sick.py, tests/sim/test_cures.py,
  * tests/system/changes/test_placement.py.
  */
 #include "base/compare.h"
 #include "fitness.h"
 #include "logs.h"
+#include "replication/quorum.h"
 
 #define BALANCE_INTERVAL_NS 1000000000u
 #define BALANCE_SHARE       128u /* one log in so many may change its leader in an interval */
+
+/* The table of handovers in docs/internals/fitness.md has a row for each. */
+enum balance_reason {
+    REASON_NONE,
+    REASON_DRAINED,
+    REASON_RANK,
+    REASON_PLACEMENT,
+    REASON_DISK_FULL, /* from here on, the reason is a fault */
+    REASON_DISK_BEHIND,
+    REASON_DISK_HANGS,
+    REASON_CATCH_UP,
+    REASON_COMMITS,
+    REASON_NEARER,
+    REASON_SOUND_WAY,
+    REASON_SLOW_PORT,
+    REASON_COUNT,
+};
+
+static const char *const reason_texts[REASON_COUNT] = {
+    [REASON_DRAINED] = "this node is drained",
+    [REASON_RANK] = "that node is in a preferred rack",
+    [REASON_PLACEMENT] = "the placement prefers that node",
+    [REASON_DISK_FULL] = "this node's disk is full",
+    [REASON_DISK_BEHIND] = "this node's disk is so far behind that an append finds no room",
+    [REASON_DISK_HANGS] = "a write to this node's disk hangs",
+    [REASON_CATCH_UP] = "this node's disk hangs, and another node needs records from it",
+    [REASON_COMMITS] = "that node commits sooner, with a better disk or better links",
+    [REASON_NEARER] = "this node's links have become longer than that node's",
+    [REASON_SOUND_WAY] = "that node has a sound link to a host that appends",
+    [REASON_SLOW_PORT] = "this node's port sends slowly",
+};
+
+struct handover {
+    enum balance_reason reason;
+    int successor;   /* a member; -1: there is none, and the log stays */
+    bool steps_down; /* FT9: in place of a transfer */
+};
+
+#define STAYS ((struct handover){REASON_NONE, -1, false})
 
 /* The preferred node if it is among them, or else the one that is furthest. -1: there is none. */
 static int balance_target(const struct node_log *log, uint64_t members)
@@ -19,15 +60,6 @@ static int balance_target(const struct node_log *log, uint64_t members)
     int preferred = peers_member_of(log->peers, log->group.placement.leader_id);
     return preferred >= 0 && (members >> preferred & 1) ? preferred
                                                         : leat_core_best_voter(&log->core, members);
-}
-
-static void balance_transfer(struct node_log *log, int member)
-{
-    if (member < 0)
-        return;
-    log->leading.preferred_ns = 0;
-    worker_wake(log);
-    log_transfer(log, member);
 }
 
 /* ---- a better leader ---- */
@@ -92,26 +124,29 @@ static uint64_t balance_best(const struct node_log *log, uint64_t members)
 
 /* That voter commits sooner, or has a sound or a shorter way to a host that appends (FT19). Or this
  * node's port sends slowly, and would have to send each byte only once. */
-static bool balance_gains(const struct node_log *log, unsigned member, struct fitness own)
+static enum balance_reason balance_gains(const struct node_log *log, unsigned member,
+                                         struct fitness own)
 {
     struct fitness theirs = fitness_of(log, member);
     if (fitness_is_suspect(log, member))
-        return false;
+        return REASON_NONE;
     if (fitness_is_better(log, theirs, own) &&
         leat_estimate_is_better(theirs.commit, own.commit, monitor_noise_us(log->peers)) &&
         (own.commit.is_troubled || fitness_troubled_count(log, member) == 0))
-        return true;
+        return REASON_COMMITS;
     uint64_t bit = leat_member_bit(member);
     uint64_t soundest = balance_soundest(log, bit | leat_member_bit(log->env->self));
     if (!(soundest & bit) || theirs.rank > own.rank ||
         (fitness_flags(log, member) & LEAT_FITNESS_DISK_TROUBLES))
-        return false;
+        return REASON_NONE;
     if (fitness_is_delayed(log) &&
         leat_estimate_is_better(fitness_for_hosts(log, member, theirs.commit),
                                 fitness_for_hosts(log, log->env->self, own.commit),
                                 monitor_noise_us(log->peers)))
-        return true;
-    return fitness_relieves_host(log, member) || (soundest == bit && fitness_sends_slowly(log));
+        return REASON_NEARER;
+    if (fitness_relieves_host(log, member))
+        return REASON_SOUND_WAY;
+    return soundest == bit && fitness_sends_slowly(log) ? REASON_SLOW_PORT : REASON_NONE;
 }
 
 /* The voters that are better than this leader. One that only has a better rank waits for the
@@ -125,7 +160,7 @@ static uint64_t balance_better(const struct node_log *log, struct fitness own)
         return 0;
     for (uint64_t left = balance_successors(log); left != 0;) {
         uint8_t member = leat_member_take(&left);
-        if (balance_gains(log, member, own))
+        if (balance_gains(log, member, own) != REASON_NONE)
             better |= leat_member_bit(member);
     }
     return fitness_harmless(log, better);
@@ -133,27 +168,22 @@ static uint64_t balance_better(const struct node_log *log, struct fitness own)
 
 /* FT9: a transfer needs the successor to have every byte, which a bad link may never achieve. So
  * the second attempt steps down, and the others elect a leader as if this node had died. */
-static void balance_give_up(struct node_log *log, uint64_t better)
+static struct handover balance_give_up(struct node_log *log, uint64_t better)
 {
-    static _Thread_local struct logger_rate rates[2];
     bool has_tried = log->leading.unfit_term == log->core.term;
-    logger_limited(log->env->out, &rates[has_tried], log->env->now_ns, LEAT_LOG_WARNING,
-                   "log %u: another node has a better disk or better links: %s", log->id,
-                   has_tried ? "stepping down" : "transferring leadership");
+    int first = __builtin_ctzll(better);
+    struct fitness own = fitness_of(log, log->env->self);
     log->leading.unfit_term = log->core.term;
     heartbeat_catch_up(log);
-    if (!has_tried) {
-        balance_transfer(log, balance_target(log, better));
-        return;
-    }
-    worker_wake(log);
-    log_publish(log);
-    log->leading.left_ns = log->env->now_ns;
-    leat_core_step_down(&log->core, log->env->now_ns);
+    int target = has_tried ? first : balance_target(log, better);
+    if (target < 0)
+        return STAYS;
+    return (struct handover){balance_gains(log, (unsigned)target, own), target, has_tried};
 }
 
-/* True: a better node is about to get the log. With balance_after 0, an operator places leaders. */
-static bool balance_unfit(struct node_log *log)
+/* Leaves `leading.better` empty unless a better node is about to get the log. With balance_after 0,
+ * an operator places leaders. */
+static struct handover balance_unfit(struct node_log *log)
 {
     struct log_leading *leading = &log->leading;
     uint64_t better = 0, now_ns = log->env->now_ns;
@@ -169,22 +199,27 @@ static bool balance_unfit(struct node_log *log)
     if (!(leading->better & best))
         leading->unfit_ns = 0;
     leading->better = leading->unfit_ns != 0 ? leading->better & better : better;
-    if (leat_has_lasted(&leading->unfit_ns, better != 0, now_ns, LEAT_WHILE_NS) &&
-        !leat_memory_holds(&leading->failure, now_ns))
-        balance_give_up(log, leading->better & best);
+    bool is_due = leat_has_lasted(&leading->unfit_ns, better != 0, now_ns, LEAT_WHILE_NS) &&
+                  !leat_memory_holds(&leading->failure, now_ns);
     log->peers->monitor.plans_remedy |= leading->unfit_ns != 0;
-    return better != 0;
+    return is_due ? balance_give_up(log, leading->better & best) : STAYS;
 }
 
-/* CM9: the others commit without this leader's disk, and its arena has filled. Where they cannot
- * commit, an election would only wait too (ADR 0102). */
+/* ---- the leader's disk ---- */
+
+/* The others commit without this leader's disk. Where they cannot, an election would mostly wait
+ * too (ADR 0082). */
+static bool balance_disk_is_passed(const struct node_log *log)
+{
+    return log->core.commit_d > log->core.durable_pos;
+}
+
+/* CM9: its arena has filled. */
 static bool balance_disk_blocks(const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
     const struct node_verdict *disk = &log->env->disk;
     uint64_t unwritten_bytes = core->memory_pos - core->durable_pos;
-    if (disk->lacks_space && leat_storage_lacks_space(log->env->storage, log->index))
-        return true;
     if (core->commit_d - core->durable_pos <= unwritten_bytes / 2 ||
         log->leading.full_pos != log->chain.position)
         return false;
@@ -195,43 +230,73 @@ static bool balance_disk_blocks(const struct node_log *log)
 }
 
 /* One write has lasted as long as any remedy waits. It has also left time for the disk's rating,
- * and then for those of the links (FT21). */
+ * and then for those of the links (FT21). The other voters' disks and links are far faster. */
 static bool balance_disk_hangs(const struct node_log *log)
 {
     const struct node_verdict *disk = &log->env->disk;
     uint64_t ratings_ns = monitor_tick_ns(log->peers) * 2 * LEAT_FITNESS_SAMPLES;
     return disk->hangs && disk->write_us >= larger(LEAT_WHILE_NS, ratings_ns) / 1000 &&
            disk->write_us / LEAT_FITNESS_TIMES > fitness_of(log, log->env->self).commit.least_us &&
-           !fitness_serves_itself(log, log->env->self) && !fitness_is_in_outage(log);
+           !fitness_is_in_outage(log);
 }
 
-/* Such a fault has lasted already, and cannot wait for the next survey. */
-__attribute__((noinline)) void balance_for_disk(struct node_log *log)
+/* A follower that could write lacks bytes that have left the arena, or has only a tail cache in
+ * place of its replica (TC9). It waits for this disk, and so may every commit. The other voters
+ * must be able to elect a leader without this one, whose vote needs its disk too. */
+static bool balance_disk_is_awaited(const struct node_log *log)
 {
-    static _Thread_local struct logger_rate rate;
     const struct leat_core *core = &log->core;
-    if (core->commit_d <= core->durable_pos || !leat_core_may_append(core))
-        return;
-    bool blocks = balance_disk_blocks(log);
-    if (!blocks && !balance_disk_hangs(log))
-        return;
+    uint64_t able = 0, waiting = 0;
+    for (uint64_t left = fitness_writers(log, UINT64_MAX); left != 0;) {
+        uint8_t member = leat_member_take(&left);
+        const struct leat_core_peer *peer = &core->peers[member];
+        if (!peer->amnesiac && !peer->damaged)
+            able |= leat_member_bit(member);
+        if (peer->misnamed || (peer->matched && peer->memory_pos < node_arena_low(&log->arena)))
+            waiting |= leat_member_bit(member);
+    }
+    return waiting != 0 && leat_quorum_is_met(core, able);
+}
+
+static enum balance_reason balance_disk_reason(const struct node_log *log)
+{
+    bool is_passed = balance_disk_is_passed(log);
+    if (is_passed && log->env->disk.lacks_space &&
+        leat_storage_lacks_space(log->env->storage, log->index))
+        return REASON_DISK_FULL;
+    if (is_passed && balance_disk_blocks(log))
+        return REASON_DISK_BEHIND;
+    if (!balance_disk_hangs(log))
+        return REASON_NONE;
+    if (balance_disk_is_awaited(log))
+        return REASON_CATCH_UP;
+    return is_passed && !fitness_serves_itself(log, log->env->self) ? REASON_DISK_HANGS
+                                                                    : REASON_NONE;
+}
+
+static struct handover balance_leave_disk(const struct node_log *log)
+{
+    const struct leat_core *core = &log->core;
+    enum balance_reason reason = balance_disk_reason(log);
+    if (reason == REASON_NONE)
+        return STAYS;
     /* FT2: a disk that still writes is not exchanged for another trouble. */
     bool still_writes = !(log->env->disk.flags & FITNESS_CANNOT_WRITE);
     uint64_t ahead = 0;
     for (uint64_t left = balance_successors(log); left != 0;) {
         uint8_t member = leat_member_take(&left);
-        if (core->peers[member].durable_pos > core->durable_pos &&
-            !(still_writes && fitness_of(log, member).commit.is_troubled))
+        const struct leat_core_peer *peer = &core->peers[member];
+        bool has_enough = reason == REASON_CATCH_UP
+                              ? peer->memory_pos >= node_arena_low(&log->arena)
+                              : peer->durable_pos > core->durable_pos;
+        if (has_enough && !(still_writes && fitness_of(log, member).commit.is_troubled))
             ahead |= leat_member_bit(member);
     }
-    if (!blocks)
+    if (reason == REASON_DISK_HANGS)
         ahead = fitness_harmless(log, ahead);
     if (ahead == 0)
-        return;
-    logger_limited(log->env->out, &rate, log->env->now_ns, LEAT_LOG_WARNING,
-                   "log %u: this node's disk is %lu KiB behind: transferring leadership", log->id,
-                   (unsigned long)((core->memory_pos - core->durable_pos) >> 10));
-    balance_transfer(log, balance_target(log, balance_best(log, ahead)));
+        return STAYS;
+    return (struct handover){reason, balance_target(log, balance_best(log, ahead)), false};
 }
 
 /* ---- the placement's leader ---- */
@@ -270,7 +335,7 @@ static bool balance_spares_hosts(const struct node_log *log, unsigned target)
            (fitness_hosts(log) != 0 && fitness_harmless(log, leat_member_bit(target)) == 0);
 }
 
-static void balance_spread(struct node_log *log, enum fitness_rank own)
+static struct handover balance_spread(struct node_log *log, enum fitness_rank own)
 {
     struct log_table *logs = log->table;
     bool is_placed =
@@ -289,19 +354,74 @@ static void balance_spread(struct node_log *log, enum fitness_rank own)
         target < 0 || logs->walks.transfers_left == 0 ||
         (fitness_flags(log, (unsigned)target) & LEAT_FITNESS_TESTING) ||
         (keeps_rank && balance_sees_fault(log)))
-        return;
+        return STAYS;
     logs->walks.transfers_left--;
     logs->balanced_ns = log->env->now_ns;
-    balance_transfer(log, target);
+    return (struct handover){keeps_rank ? REASON_PLACEMENT : REASON_RANK, target, false};
 }
 
-static void balance_drain(struct node_log *log)
+static struct handover balance_drain(struct node_log *log)
 {
     heartbeat_catch_up(log);
     uint64_t members = fitness_candidates(log) & leat_core_caught_up(&log->core);
     int target = balance_target(log, fitness_choose(log, members));
-    if (target >= 0 && fitness_rank(log, (unsigned)target) != FITNESS_DRAINED)
-        balance_transfer(log, target);
+    if (target < 0 || fitness_rank(log, (unsigned)target) == FITNESS_DRAINED)
+        return STAYS;
+    return (struct handover){REASON_DRAINED, target, false};
+}
+
+/* ---- deciding ---- */
+
+/* A pass looks only at the disk, because such a fault has lasted already and cannot wait for the
+ * next survey. A survey looks at all else, and at the disk of a log that no pass visits. */
+static struct handover balance_decide(struct node_log *log, bool is_survey)
+{
+    if (!leat_core_may_append(&log->core))
+        return STAYS;
+    if (!is_survey)
+        return balance_leave_disk(log);
+    if (log->env->disk.hangs && !log->active) {
+        heartbeat_catch_up(log);
+        struct handover handover = balance_leave_disk(log);
+        if (handover.successor >= 0)
+            return handover;
+    }
+    enum fitness_rank own = fitness_rank(log, log->env->self);
+    if (own == FITNESS_DRAINED)
+        return balance_drain(log);
+    struct handover handover = balance_unfit(log);
+    if (log->leading.better == 0)
+        return balance_spread(log, own);
+    log->leading.preferred_ns = 0;
+    return handover;
+}
+
+static void balance_hand_over(struct node_log *log, struct handover handover)
+{
+    static _Thread_local struct logger_rate rates[REASON_COUNT][2];
+    if (handover.successor < 0)
+        return;
+    LEAT_ASSERT(handover.reason != REASON_NONE);
+    logger_limited(log->env->out, &rates[handover.reason][handover.steps_down], log->env->now_ns,
+                   handover.reason < REASON_DISK_FULL ? LEAT_LOG_INFO : LEAT_LOG_WARNING,
+                   "log %u: %s node %u: %s", log->id,
+                   handover.steps_down ? "stepping down for" : "transferring leadership to",
+                   peers_node_id(log->peers, (uint8_t)handover.successor),
+                   reason_texts[handover.reason]);
+    log->leading.preferred_ns = 0;
+    worker_wake(log);
+    if (!handover.steps_down) {
+        log_transfer(log, handover.successor);
+        return;
+    }
+    log_publish(log);
+    log->leading.left_ns = log->env->now_ns;
+    leat_core_step_down(&log->core, log->env->now_ns);
+}
+
+__attribute__((noinline)) void balance_for_disk(struct node_log *log)
+{
+    balance_hand_over(log, balance_decide(log, false));
 }
 
 void balance_begin(struct log_table *logs)
@@ -331,18 +451,6 @@ bool balance_visit(struct log_table *logs, uint32_t index)
     if (logs->env->draining || logs->reigns[index].term == 0)
         return false;
     balance_forget_hosts(log);
-    if (logs->env->disk.hangs && !log->active) { /* no pass looks at a log that sleeps */
-        heartbeat_catch_up(log);
-        balance_for_disk(log);
-    }
-    if (!leat_core_may_append(&log->core))
-        return true;
-    enum fitness_rank own = fitness_rank(log, logs->env->self);
-    if (own == FITNESS_DRAINED)
-        balance_drain(log);
-    else if (balance_unfit(log))
-        log->leading.preferred_ns = 0;
-    else
-        balance_spread(log, own);
+    balance_hand_over(log, balance_decide(log, true));
     return true;
 }

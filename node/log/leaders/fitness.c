@@ -266,16 +266,21 @@ bool fitness_is_in_outage(const struct node_log *log)
 
 /* ---- successors ---- */
 
-uint64_t fitness_candidates(const struct node_log *log)
+uint64_t fitness_writers(const struct node_log *log, uint64_t among)
 {
     uint64_t members = 0;
-    for (uint64_t left = log->core.voters.mask & log->core.followers; left != 0;) {
+    for (uint64_t left = among & log->core.followers; left != 0;) {
         uint8_t member = leat_member_take(&left);
         if (peers_is_live(log->peers, &log->peers->all[log->peers->of_member[member]]) &&
             !(fitness_flags(log, member) & FITNESS_CANNOT_WRITE))
             members |= leat_member_bit(member);
     }
     return members;
+}
+
+uint64_t fitness_candidates(const struct node_log *log)
+{
+    return fitness_writers(log, log->core.voters.mask);
 }
 
 uint64_t fitness_choose(const struct node_log *log, uint64_t among)

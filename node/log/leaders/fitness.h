@@ -60,6 +60,8 @@ bool fitness_is_in_outage(const struct node_log *log);
 /* FT19. Under that voter, a host that appends would have a way without trouble in place of a
  * troubled one, and no host the reverse. */
 bool fitness_relieves_host(const struct node_log *log, unsigned member);
+/* The followers of `among` that are live and can write. */
+uint64_t fitness_writers(const struct node_log *log, uint64_t among);
 /* The other voters that are live and can write. */
 uint64_t fitness_candidates(const struct node_log *log);
 /* Those of `among` than which none of them is better. */

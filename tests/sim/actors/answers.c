@@ -9,6 +9,7 @@
 #include "draw.h"
 #include "owners.h"
 #include "sleep.h"
+#include "stuck.h"
 #include "transact.h"
 
 uint64_t answers_close_ns;
@@ -100,6 +101,7 @@ void answers_take(struct sim_client *self, const struct leat_result *result)
     if (self->closes)
         close_look(self, result);
     if (end == LEAT_END_OK) {
+        stuck_note_append(self->node, result->log, ledger.appends[result->user].started_ns);
         ledger_acked(result->user, result->ack == LEAT_ACK_DURABLE, result->position,
                      result->offset);
     } else if (end == LEAT_END_NO) {

@@ -215,10 +215,6 @@ bool check_awaits_the_others(void);
 bool check_runs_block_a_log(void);
 /* The others are a majority of every configuration, and nothing is wrong with their disks. */
 bool check_may_be_stuck(unsigned node);
-/* From one to the other its disk does nothing, for longer than a leader may put up with. */
-void check_stuck_begin(unsigned node);
-void check_stuck_look(unsigned node); /* often in between, and just before the end */
-void check_stuck_end(unsigned node);
 /* Nothing happens in between, but that one node may have been cut off for a while. */
 void check_quiet_begin(void);
 void check_quiet_end(unsigned cut_off);

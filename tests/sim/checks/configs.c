@@ -259,22 +259,3 @@ const struct leat_log_config *configs_check(unsigned node, const struct node_log
                    log->id, configs_text(config, 0));
     return config;
 }
-
-bool configs_majority_awaits_a_copy_from(unsigned node)
-{
-    for (uint32_t id = 0; id <= draw.logs; id++) {
-        const struct replica *replica = &check_replicas[node][id];
-        if (!replica->log || replica->role != LEAT_LEADER)
-            continue;
-        const struct leat_log_config *config = &replica->log->group.config;
-        unsigned others = 0, caches = 0;
-        for (unsigned i = 0; i < config->count; i++) {
-            unsigned host = configs_host(config, i);
-            others |= (unsigned)(host != node) << i;
-            caches |= (unsigned)check_replicas[host][id].is_cache << i;
-        }
-        if (configs_is_quorum(config, others) && !configs_is_quorum(config, others & ~caches))
-            return true;
-    }
-    return false;
-}

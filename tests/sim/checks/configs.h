@@ -29,10 +29,6 @@ const struct leat_log_config *configs_in_play(uint32_t log, unsigned index);
 int configs_find(const struct leat_log_config *config, unsigned node);
 bool configs_votes(const struct leat_log_config *config, unsigned node);
 
-/* The node leads a log whose other voters are a majority only with one that has just a tail cache
- * (TC9). That voter's replica has yet to be read from this node's disk. */
-bool configs_majority_awaits_a_copy_from(unsigned node);
-
 static inline unsigned configs_host(const struct leat_log_config *config, unsigned entry)
 {
     return config->replicas[entry].node_id - 1;

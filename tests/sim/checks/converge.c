@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "check_private.h"
-#include "fitness.h"
 #include "client.h"
 #include "network.h"
 #include "storage/peek.h"
@@ -282,49 +281,6 @@ bool check_may_be_stuck(unsigned node)
                    (i == node || !other->process || other->lost || other->host.hurt || other->away);
     }
     return missing <= draw_minority();
-}
-
-/* A log that sleeps is looked at in each survey, four times a second. The transfer follows. */
-#define STUCK_NOTICED_NS (300 * SIM_MS)
-
-static uint64_t stuck_pos[LEDGER_LOGS_MAX]; /* what was to be written */
-static uint64_t best_ns[LEDGER_LOGS_MAX];   /* when a handover would last have slowed the appends */
-
-void check_stuck_begin(unsigned node)
-{
-    for (uint32_t id = 0; id < LEDGER_LOGS_MAX; id++)
-        stuck_pos[id] = check_replicas[node][id].memory_pos;
-    memset(best_ns, 0, sizeof(best_ns));
-}
-
-/* FT14: only its own host appends, or every other voter would serve the hosts more slowly. */
-static bool serves_hosts_best(const struct node_log *log)
-{
-    uint64_t others = fitness_candidates(log);
-    return fitness_serves_itself(log, log->env->self) ||
-           (others != 0 && fitness_harmless(log, others) == 0);
-}
-
-void check_stuck_look(unsigned node)
-{
-    for (uint32_t id = 0; id < LEDGER_LOGS_MAX; id++) {
-        const struct replica *replica = &check_replicas[node][id];
-        if (replica->log && replica->role == LEAT_LEADER && serves_hosts_best(replica->log))
-            best_ns[id] = world.now_ns;
-    }
-}
-
-/* It leads no log that it had to write, unless a handover would slow the appends, or would have
- * until just now. */
-void check_stuck_end(unsigned node)
-{
-    for (uint32_t id = 0; id < LEDGER_LOGS_MAX; id++) {
-        const struct replica *replica = &check_replicas[node][id];
-        if (replica->log && replica->role == LEAT_LEADER && replica->durable_pos < stuck_pos[id] &&
-            world.now_ns - best_ns[id] > STUCK_NOTICED_NS)
-            world_fail("L4", "node %u leads log %u, and its disk is stuck; the others are well",
-                       node + 1, id);
-    }
 }
 
 /* ---- convergence ---- */

@@ -14,10 +14,11 @@
 #include "network.h"
 #include "sickness.h"
 
-#define AFTER_NS  (5 * SIM_S)
-#define WINDOW_NS (200 * SIM_MS)
-#define FAR_NS    (20 * SIM_MS)
-#define SETTLE_NS (4 * SIM_S) /* for every link's first train */
+#define AFTER_NS     (5 * SIM_S)
+#define WINDOW_NS    (200 * SIM_MS)
+#define FAR_NS       (20 * SIM_MS)
+#define BEHIND_BYTES (1u << 20)
+#define SETTLE_NS    (4 * SIM_S) /* for every link's first train */
 
 enum { THEN_RELAPSE = 1, THEN_LEADER_DIES, THEN_RELAY_DIES };
 
@@ -151,6 +152,17 @@ static void kill_leader_beside_far_voter(unsigned leader)
         world_fail("EL5", "no leader serves steadily a second after the last one's death");
 }
 
+/* L4. Meanwhile the client appends until the leader's arena lacks the follower's next bytes. */
+static void leave_behind(unsigned leader, unsigned follower)
+{
+    const struct node_log *log = check_log_of(leader, SICK_LOG);
+    uint64_t end_pos = log->core.memory_pos;
+    network_cut_off(follower);
+    while (!world.ending && node_arena_low(&log->arena) <= end_pos + BEHIND_BYTES)
+        (void)sick_run_for(SIM_MS, draw.in_flight, 50 * SIM_US);
+    network_join();
+}
+
 static void await_sound_links(unsigned sick)
 {
     for (uint64_t until_ns = world.now_ns + SICK_WAIT_NS;
@@ -182,13 +194,16 @@ void recovery_rate_run(void)
     operators_begin();
     process_start(&cluster.nodes[0].host, sick_creator_main, NULL);
     await_preferred_leaders("at first");
-    unsigned leader = all.leaders[SICK_LOG], host = (leader + 1) % cluster.count;
+    unsigned leader = all.leaders[SICK_LOG],
+             host = (leader + !draw.sick_host_leads) % cluster.count;
     /* A link's fault lies between the client's host and the leader. */
     bool is_link = draw.sickness >= SICK_CUT && draw.sickness <= SICK_CHAIN;
     unsigned sick = is_link ? host : (leader + 2 * (unsigned)draw.sick_follower) % cluster.count;
     process_start(&cluster.nodes[host].host, sick_client_main, &cluster.nodes[host]);
     (void)run_lightly(SETTLE_NS);
     (void)sick_run_for(WINDOW_NS, draw.in_flight, 50 * SIM_US);
+    if (draw.sick_behind)
+        leave_behind(leader, (leader + 2) % cluster.count);
     (void)sick_most_changes();
     for (unsigned node = 0; node < cluster.count; node++) {
         if (node == sick || draw.sick_all)

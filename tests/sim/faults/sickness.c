@@ -12,7 +12,6 @@
 #define SMALL_MTU_BYTES 600u
 #define SLOW_DISK_NS    (40 * SIM_MS)
 #define OVERFLOW_NS     (200 * SIM_MS) /* in a port's queue */
-#define JITTER_US_MAX   500u /* with more, a sound link's trains take too long to be a reference */
 
 /* ---- the faults ---- */
 
@@ -137,7 +136,7 @@ static bool has_successor(uint32_t id)
 /* Returns a log that the sick node leads without need, or -1. */
 static int led_without_need(void)
 {
-    for (uint32_t id = 0; id <= draw.logs && port_is_sick() && draw.jitter_us <= JITTER_US_MAX;
+    for (uint32_t id = 0; id <= draw.logs && port_is_sick() && draw.jitter_us <= SICK_JITTER_US_MAX;
          id++) {
         const struct replica *replica = &check_replicas[sick_node][id];
         if (check_log_exists(id) && replica->log && replica->role == LEAT_LEADER &&
@@ -172,7 +171,7 @@ bool sickness_is_handled(const char **ret_why)
     if (!clients_are_done())
         return false;
     *ret_why = "its links pass for good";
-    if (port_is_sick() && draw.jitter_us <= JITTER_US_MAX && !is_known_as_sick())
+    if (port_is_sick() && draw.jitter_us <= SICK_JITTER_US_MAX && !is_known_as_sick())
         return false;
     *ret_why = "it leads a log that a sound node could lead";
     return led_without_need() < 0;
@@ -194,7 +193,7 @@ static uint64_t transfers_to_sick_node(void)
 
 void sickness_phase_watch(void)
 {
-    if (!port_is_sick() || draw.jitter_us > JITTER_US_MAX)
+    if (!port_is_sick() || draw.jitter_us > SICK_JITTER_US_MAX)
         return;
     world_run(world.now_ns + SIM_S); /* for transfers that had begun */
     uint64_t until_ns = world.now_ns + SIM_S + draw.balance_after_ms * SIM_MS;

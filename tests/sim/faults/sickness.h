@@ -9,6 +9,9 @@
 
 #include "world.h"
 
+/* With more, a sound link's trains take too long to be a reference. */
+#define SICK_JITTER_US_MAX 500u
+
 enum sickness {
     SICK_NONE,
     SICK_SLOW_SENDING, /* its port has sick_mbit in that direction */

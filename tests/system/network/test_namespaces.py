@@ -178,8 +178,8 @@ def short_paths(cluster, wires, _):
     grows(leader, 1000)
     # A leader whose port stays like that for long enough hands each log over once.
     won = elections(cluster) - before
-    wait_for(lambda: won <= sum(leader.says(f"log {log}: another node has a better disk or better links: transferring")
-                                for log in (0, 1)), f"a handover for each of {won} elections")
+    wait_for(lambda: won <= sum(leader.says(f"log {log}: transferring leadership to node") for log in (0, 1)),
+             f"a handover for each of {won} elections")
     settle_large(cluster, ledgers)
 
 
