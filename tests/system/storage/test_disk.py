@@ -14,7 +14,7 @@ import time
 
 import folders  # noqa: F401
 import members
-from cluster import CALM, LEAT, Library, check, must_run, needs_root, run_tests, wait_for, write_file
+from cluster import CALM, LEAT, Library, Skip, check, must_run, needs_root, run_tests, wait_for, write_file
 from disks import MIB, Disks, command
 
 from loads import audited, end_of, stop
@@ -357,7 +357,7 @@ def slow(cluster):
         ledger = load(cluster, leader, size=4000, rate=400, timeout_ms=30000)
         grows(leader, MIB // 2)
         if not disks[follower].throttle(200 << 10):
-            print("# no block throttle here: the slow disk is not tested", flush=True)
+            raise Skip("the kernel has no block throttle")
         term = leader.now()["term"]
         grows(leader, 3 * MIB)
         disks[follower].throttle(0)

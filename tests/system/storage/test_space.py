@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, check, run_tests, skip_unless_root
+from cluster import LEAT, Skip, check, run_tests, skip_unless_root
 from disks import MIB, Disks
 from members import Load, add, ask, conclude, create, healthy, lead, placement, refused, run, settings, until, view
 from test_health import problems
@@ -65,15 +65,15 @@ def all_disks_are_full(cluster, is_leader_first=False):
         until(lambda: any(samples(host)['leat_log_stalled{log="catalogue"}'] for host in hosts.values()), "an idle log")
 
         # A leader that is elected while a majority is full may answer no tail query (docs/internals/edge-cases.md).
-        if cluster.leader() is last_leader:
+        if has_same_leader := cluster.leader() is last_leader:
             reads_go_on(cluster, leader if is_leader_first else None)
-        else:
-            print("# the leader has changed on full disks, so the reads are left out")
 
         for disk in disk_of.values():
             disk.make_room()
         healthy(leader)
         until(lambda: all(get(host, "/health")[0] == 200 for host in hosts.values()), "/health")
+    if not has_same_leader:
+        raise Skip("the leader changed on full disks, so the reads were not tried")
 
 
 def one_disk_is_full(cluster):
