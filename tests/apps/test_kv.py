@@ -280,6 +280,8 @@ def test_no_majority(cluster):
     writer.socket.sendall(encode("INCR", "k") + encode("ECHO", "last"))
     expect([code_of(reader.read()), code_of(writer.read()), writer.read()], ["TRYAGAIN", "UNKNOWN", "last"])
     wait_for(lambda: code_of(reader("PING")) == "MASTERDOWN", "PING to fail")
+    newcomer = Client(gateway.port)
+    expect([code_of(newcomer("PING")), newcomer.socket.recv(1)], ["MASTERDOWN", b""])
     for node in cluster.nodes[1:]:
         node.go_on()
     wait_for(lambda: writer("SET", "j", 2) == "OK", "writes to work again")

@@ -72,6 +72,20 @@ def contend(library, cluster):
     third.node.start()
 
 
+def start_beside_unhealthy(library, cluster):
+    """The first locker asks that gateway first. No client has used Sentinel before."""
+    command = library(cluster)
+    gateways = start_gateways(cluster, "kv")
+    gateways[0].node.kill()
+    wait_for(lambda: gateways[0].metric("healthy") == 0, "the gateway to be unhealthy")
+    lockers = Lockers(cluster, command, gateways)
+    lockers.progress("beside an unhealthy gateway")
+    for process in lockers.processes:
+        process.kill()
+    lockers.audit()
+    gateways[0].node.start()
+
+
 def caches(cluster):
     run(*python("caches.py"), *(str(gateway.port) for gateway in start_gateways(cluster, "kv")))
 
@@ -88,4 +102,5 @@ if __name__ == "__main__":
         ("Laravel's cache tags", laravel, {}),
         *((f"{library.__name__}: holders never overlap while nodes and a gateway die", partial(contend, library), {})
           for library in (redis_py, redsync, redlock, redisson)),
+        ("redisson starts beside an unhealthy gateway", partial(start_beside_unhealthy, redisson), {}),
     ]))

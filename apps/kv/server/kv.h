@@ -66,6 +66,7 @@ struct session {
     bool has_write;           /* among its requests since it was quiet */
 
     enum sync sync;
+    bool was_healthy;       /* the gateway, at any of this connection's commands */
     bool is_held;           /* the next request waits for health or the roster, */
     uint64_t held_until_ms; /* but no longer than this; 0: it has not waited yet */
 

@@ -94,6 +94,11 @@ static void order_run_locally(struct session *session, struct reply *reply,
                         .arguments = order->arguments};
     if (order->code == CODE_PING && !gateway_is_healthy()) {
         reply_error(reply, "MASTERDOWN " GATEWAY_UNHEALTHY);
+        /* Redisson would repeat a new connection's PING for ever, and try no other gateway. */
+        if (!session->was_healthy) {
+            session_send(session);
+            gateway_close(session->connection);
+        }
     } else if (order->code == CODE_PING && is_listener(session)) {
         reply_array(reply, 2);
         reply_string(reply, "pong");
@@ -151,6 +156,7 @@ static bool order_take(struct session *session, struct reply *reply, struct orde
         return session_is_quiet(session) && refused(session);
     if (!session_is_quiet(session) && !(uses_store && can_join(session, order, bytes)))
         return false;
+    session->was_healthy |= gateway_is_healthy();
     enum gate gate = gate_check(session, order_needs(session, order, uses_store, bytes));
     if (gate != GATE_OPEN)
         return gate == GATE_REFUSED && refused(session);

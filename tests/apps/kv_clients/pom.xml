@@ -8,8 +8,7 @@
     <dependency>
       <groupId>org.redisson</groupId>
       <artifactId>redisson</artifactId>
-      <!-- 4.9.0 stops asking for the master once a gateway answers a new connection's PING with MASTERDOWN. -->
-      <version>3.40.2</version>
+      <version>4.9.0</version>
     </dependency>
   </dependencies>
 </project>
