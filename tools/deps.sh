@@ -23,7 +23,8 @@ test_packages+=(ansible-lint yamllint checkstyle cppcheck php-codesniffer libxml
 test_packages+=(cmake python3-dev python3-venv maven) # for the bindings; toolchain.sh installs their compilers
 all_test_packages=(clang libclang-rt-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
   sysbench default-jdk-headless maven python3-pip ansible-core mmdebstrap debian-archive-keyring
-  libhdrhistogram-java python3-mysqldb nodejs redis-server php-cli php-mysql php-redis php-illuminate-cache php-illuminate-redis)
+  libhdrhistogram-java libmariadb-dev nodejs redis-server
+  php-cli php-mysql php-redis php-illuminate-cache php-illuminate-redis)
 compare_packages=(g++ libuv1-dev libraft-dev libnats-dev nats-server etcd-server redis-server libhiredis-dev
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc mariadb-server galera-4 rsync lsof sysbench
   redis-tools maven default-jdk-headless iproute2 nftables)

@@ -90,6 +90,7 @@
     X(ER_ARGUMENT_COUNT, 1582, "42000")                                                            \
     X(ER_OVERFLOW, 1690, "22003")                                                                  \
     X(ER_TRUNCATE_PARENT, 1701, "42000")                                                           \
+    X(ER_IN_TRANSACTION, 1568, "25001")                                                            \
     X(ER_READ_ONLY, 1792, "25006")                                                                 \
     X(ER_UNKNOWN_ALGORITHM, 1800, "HY000")                                                         \
     X(ER_UNKNOWN_LOCK, 1801, "HY000")                                                              \

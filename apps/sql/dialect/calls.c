@@ -9,6 +9,7 @@
 #define ARGUMENTS_MAX    96u /* of what becomes a function of SQLite */
 #define JSON_AGGREGATES  "|JSON_ARRAYAGG|JSON_OBJECTAGG|"
 #define SPREADS          "|STD|STDDEV|STDDEV_POP|STDDEV_SAMP|VARIANCE|VAR_POP|VAR_SAMP|"
+#define BIT_AGGREGATES   "|BIT_AND|BIT_OR|BIT_XOR|"
 #define CONCAT_BYTES_MIN 4 /* of group_concat_max_len */
 
 /* ---- windows ---- */
@@ -239,12 +240,36 @@ static struct expression spread(struct translator *translator, const struct argu
                          KIND_REAL);
 }
 
+/* BIT_AND is the complement of the OR of the complements. A bit operation makes a value unsigned.
+ */
+static struct expression bits(struct translator *translator, const struct arguments *call)
+{
+    struct parser *parser = translator->parser;
+    if (peek(parser, "OVER"))
+        parser_refuse(parser, "BIT_AND, BIT_OR or BIT_XOR over a window");
+    struct expression mask =
+        expression_of(word_in(call->name, "|BIT_AND|") ? "(-1)" : "0", KIND_INTEGER);
+    const char *all = format(parser, "leat_bits(%s, %u)",
+                             expression_arithmetic(translator, "^", call->items[0], mask).sql,
+                             word_in(call->name, "|BIT_XOR|"));
+    return expression_arithmetic(translator, "^", expression_of(all, KIND_INTEGER), mask);
+}
+
+/* As in MySQL, this is no aggregate. It only exempts its argument from ONLY_FULL_GROUP_BY. */
+static struct expression any_value(struct translator *translator)
+{
+    struct expression value = translate_expression(translator);
+    expect(translator->parser, ")");
+    return expression_builtin(translator, "COALESCE", &value, 1); /* which is no column */
+}
+
 static struct expression aggregate(struct translator *translator, const char *name)
 {
     struct parser *parser = translator->parser;
     bool is_count = word_in(name, "|COUNT|"), is_json = word_in(name, JSON_AGGREGATES),
-         is_spread = word_in(name, SPREADS),
-         is_distinct = !take(parser, "ALL") && !is_json && !is_spread && take(parser, "DISTINCT");
+         is_spread = word_in(name, SPREADS), is_bits = word_in(name, BIT_AGGREGATES),
+         is_distinct =
+             !take(parser, "ALL") && !is_json && !is_spread && !is_bits && take(parser, "DISTINCT");
     struct scope none = {0}, *scope = translator->scope ? translator->scope : &none;
     struct arguments list = {name, &(struct expression){.sql = "*"}, 1};
     bool preferred = scope->prefers_aliases;
@@ -260,8 +285,8 @@ static struct expression aggregate(struct translator *translator, const char *na
         parser_refuse(parser, "an aggregate of several values");
     expect(parser, ")");
     scope->is_grouped |= !peek(parser, "OVER");
-    if (is_json || is_spread)
-        return (is_json ? json_aggregate : spread)(translator, &list);
+    if (is_json || is_spread || is_bits)
+        return (is_json ? json_aggregate : is_spread ? spread : bits)(translator, &list);
     struct expression argument = is_distinct ? as_shown(translator, list.items[0]) : list.items[0];
     const char *distinct = is_distinct ? "DISTINCT " : "";
     if (word_in(name, "|SUM|AVG|"))
@@ -547,11 +572,13 @@ bool expression_call(struct translator *translator, struct expression *ret_expre
         return true;
     }
     parser->token += 2;
-    if (word_in(call.name, "|COUNT|SUM|AVG|MIN|MAX|GROUP_CONCAT|" JSON_AGGREGATES SPREADS)) {
+    if (word_in(call.name, "|ANY_VALUE|COUNT|SUM|AVG|MIN|MAX|GROUP_CONCAT|" JSON_AGGREGATES SPREADS
+                               BIT_AGGREGATES)) {
         struct scope none = {0}, *scope = translator->scope ? translator->scope : &none;
         bool was_in_aggregate = scope->is_in_aggregate;
         scope->is_in_aggregate |= translator->checks_groups && !has_window(parser->token);
-        *ret_expression = aggregate(translator, call.name);
+        *ret_expression = word_in(call.name, "|ANY_VALUE|") ? any_value(translator)
+                                                            : aggregate(translator, call.name);
         scope->is_in_aggregate = was_in_aggregate;
         return true;
     }

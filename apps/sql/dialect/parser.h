@@ -12,8 +12,8 @@
 #include "common/buffer.h"
 #include "common/errors.h"
 
-#define SERVER_VERSION        "8.0.36"
-#define SERVER_VERSION_NUMBER 80036
+#define SERVER_VERSION        "8.4.0"
+#define SERVER_VERSION_NUMBER 80400
 #define NAME_LENGTH_MAX       64u
 #define NESTING_MAX           100u
 #define CONCAT_SYMBOL         "|+|" /* the token of || under PIPES_AS_CONCAT; no source has it */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The aggregates: exact sums and averages, variances, GROUP_CONCAT, and the value of a scalar
- * subquery.
+ * The aggregates: exact sums and averages, variances, bits, GROUP_CONCAT, and the value of a
+ * scalar subquery.
  */
 #include <sqlite3.h>
 #include <stdlib.h>
@@ -140,6 +140,27 @@ static void variance_end(sqlite3_context *context)
                               variance->squares / (double)(variance->count - variance->is_sample));
 }
 
+/* ---- leat_bits(integer, is_xor): the OR or the XOR of all, as a signed number ---- */
+
+static void bits_step(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    uint64_t *bits = sqlite3_aggregate_context(context, sizeof(*bits));
+    struct value value = value_of_sqlite(values[0]);
+    (void)count;
+    if (!bits) {
+        sqlite3_result_error_nomem(context);
+    } else if (value.type != VALUE_NULL) {
+        uint64_t more = (uint64_t)wide_of(&value);
+        *bits = sqlite3_value_int(values[1]) ? *bits ^ more : *bits | more;
+    }
+}
+
+static void bits_end(sqlite3_context *context)
+{
+    const uint64_t *bits = sqlite3_aggregate_context(context, 0);
+    sqlite3_result_int64(context, bits ? (int64_t)*bits : 0);
+}
+
 /* ---- leat_concat, whose arguments dialect/calls.c describes ---- */
 
 /* Its memory is SQLite's, which counts towards the statement's limit. */
@@ -260,6 +281,8 @@ bool aggregates_register(struct engine *engine)
                                     single_step, single_end) |
             sqlite3_create_function(sqlite, "leat_variance", 2, SQLITE_UTF8, engine, NULL,
                                     variance_step, variance_end) |
+            sqlite3_create_function(sqlite, "leat_bits", 2, SQLITE_UTF8, engine, NULL, bits_step,
+                                    bits_end) |
             sqlite3_create_function(sqlite, "leat_concat", -1, SQLITE_UTF8, engine, NULL,
                                     concat_step, concat_end) |
             sqlite3_create_window_function(sqlite, "leat_sum", 1, SQLITE_UTF8, engine, total_step,

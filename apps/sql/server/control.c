@@ -22,7 +22,7 @@ static void take_snapshot(struct session *session)
 static void begin(struct session *session)
 {
     struct parser *parser = &session->statement.parser;
-    bool is_read_only = session->is_read_only, wants_snapshot = false;
+    bool is_read_only = session->next_is_read_only, wants_snapshot = false;
     if (!take(parser, "BEGIN WORK") && !take(parser, "BEGIN")) {
         expect(parser, "START TRANSACTION");
         do {

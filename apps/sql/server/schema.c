@@ -387,7 +387,7 @@ static void database_statement(struct session *session, bool creates)
             parser_refuse(parser, "this option of a database");
     }
     expect_end(parser);
-    if (session->is_read_only)
+    if (session->next_is_read_only)
         parser_fail(parser, ER_READ_ONLY, "Cannot execute statement in a READ ONLY transaction");
     transaction_commit(session);
     if (!creates) {

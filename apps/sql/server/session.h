@@ -141,7 +141,7 @@ struct session {
     uint32_t prepared_count, last_prepared_id;
     struct variable *variables;
     size_t kept_bytes; /* of prepared statements and variables */
-    bool autocommits, checks_references, keeps_zero, checks_groups, is_read_only;
+    bool autocommits, checks_references, keeps_zero, checks_groups;
     bool is_latin1;                      /* its statements are */
     enum collation collation;            /* of its literals */
     unsigned login_collation;            /* the protocol's number */
@@ -149,6 +149,7 @@ struct session {
     struct held_lock *locks;
     bool has_lost_lock;
     bool reads_committed, next_reads_committed; /* asked for all transactions, and for the next */
+    bool is_read_only, next_is_read_only;       /* likewise */
     uint64_t timeouts_ms[TIMEOUT_COUNT];        /* 0: not set */
     time_t changed_at;                          /* when its last command began or ended */
     int64_t last_insert_id, row_count;

@@ -145,7 +145,7 @@ static void set_system(struct session *session, const char *name, struct value v
     else if (strcmp(name, "foreign_key_checks") == 0)
         session->checks_references = value.integer;
     else if (strcmp(name, "transaction_read_only") == 0)
-        session->is_read_only = value.integer;
+        session->is_read_only = session->next_is_read_only = value.integer;
     else if (strcmp(name, "sql_mode") == 0)
         use_modes(session, text);
 }
@@ -156,7 +156,7 @@ struct pending {
         const char *name;
         bool is_system;
         struct value value;
-        bool is_for_next; /* an isolation level for one transaction */
+        bool is_for_next; /* an isolation level or an access mode for one transaction */
     } * items;
     unsigned count;
 };
@@ -180,13 +180,16 @@ static void set_transaction(struct session *session, struct pending *list, bool 
                 level = format(parser, "%s-%s", level, expect_label(parser));
             check_value(parser, variables_find_system(parser, "transaction_isolation"), level);
             add(parser, list, "transaction_isolation", true, value_text(level));
-            list->items[list->count - 1].is_for_next = !is_for_session;
-        } else if (is_for_session && (take(parser, "READ ONLY") || take(parser, "READ WRITE"))) {
+        } else if (take(parser, "READ ONLY") || take(parser, "READ WRITE")) {
+            if (!is_for_session && session->transaction.is_open)
+                parser_fail(parser, ER_IN_TRANSACTION,
+                            "The access mode cannot change inside a transaction");
             add(parser, list, "transaction_read_only", true,
                 value_integer(token_is(parser->token - 1, "ONLY")));
         } else {
             parser_syntax(parser);
         }
+        list->items[list->count - 1].is_for_next = !is_for_session;
     } while (take(parser, ","));
 }
 
@@ -251,7 +254,9 @@ void variables_set(struct session *session)
     } while (take(parser, ","));
     expect_end(parser);
     for (unsigned i = 0; i < list.count; i++) {
-        if (list.items[i].is_for_next)
+        if (list.items[i].is_for_next && strcmp(list.items[i].name, "transaction_read_only") == 0)
+            session->next_is_read_only = list.items[i].value.integer;
+        else if (list.items[i].is_for_next)
             set_next_isolation(session, list.items[i].value);
         else if (list.items[i].is_system)
             set_system(session, list.items[i].name, list.items[i].value);

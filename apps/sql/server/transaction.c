@@ -439,12 +439,19 @@ static void await_table(struct session *session)
     waits_for_unlock(session, statement->met_lock, statement->met_lock, clock_ns());
 }
 
+/* SET TRANSACTION holds for one transaction, or for one statement that commits by itself. */
+static void use_up_settings(struct session *session)
+{
+    session->next_reads_committed = session->reads_committed;
+    session->next_is_read_only = session->is_read_only;
+}
+
 void transaction_begin(struct session *session)
 {
     session->transaction.is_open = true;
-    session->transaction.is_read_only = session->is_read_only;
+    session->transaction.is_read_only = session->next_is_read_only;
     session->transaction.asks_read_committed = session->next_reads_committed;
-    session->next_reads_committed = session->reads_committed;
+    use_up_settings(session);
 }
 
 /* START TRANSACTION can only guess the database of which it takes a snapshot. */
@@ -469,7 +476,7 @@ void transaction_run(struct session *session, enum access access,
     enum leat_may may = writes || access == ACCESS_LOCK ? LEAT_MAY_APPEND : LEAT_MAY_READ;
     if (writes && !statement->database)
         parser_fail(parser, ER_NO_DATABASE, "No database selected");
-    if (writes && (transaction->is_open ? transaction->is_read_only : session->is_read_only))
+    if (writes && (transaction->is_open ? transaction->is_read_only : session->next_is_read_only))
         parser_fail(parser, ER_READ_ONLY, "Cannot execute statement in a READ ONLY transaction");
     if (transaction->is_doomed && statement->database)
         conflict(session);
@@ -488,7 +495,7 @@ void transaction_run(struct session *session, enum access access,
     if (is_inside && !transaction->is_open)
         transaction_begin(session);
     else if (!is_inside && statement->database && access <= ACCESS_SCHEMA)
-        session->next_reads_committed = session->reads_committed;
+        use_up_settings(session);
     statement->replica = database;
     statement->body_token = parser->token;
     database->references++;

@@ -208,7 +208,8 @@ void variables_reset(struct session *session)
     }
     session->autocommits = session->checks_references = true;
     session->allows_zero_dates = session->keeps_zero = session->checks_groups = false;
-    session->is_read_only = session->has_lost_lock = session->pipes_concatenate = false;
+    session->is_read_only = session->next_is_read_only = false;
+    session->has_lost_lock = session->pipes_concatenate = false;
     session->select_limit = -1;
     session->is_latin1 = session->output.is_latin1 = false;
     session->collation = COLLATION_GENERAL;

@@ -16,9 +16,9 @@ from collections import Counter
 from clients import HERE, cached, connect, rows, run
 from gateways import check, run_gateway_tests, start_gateways
 from oracle import MySQL
+from toolchains import interpreter
 
-# Django 6.1 refuses a server that reports a version below 8.4. It runs on Debian's Python, for Debian's mysqlclient.
-DJANGO = "Django==5.2.20"
+DJANGO = "Django==6.1.4"
 # The modules of a group share a process and a database.
 GROUPS = [
     "queries lookup ordering or_lookups xor_lookups null_queries extra_regress raw_query string_lookup",
@@ -45,10 +45,10 @@ TWO_WRITERS = {"get_or_create.tests.UpdateOrCreateTransactionTests.test_creation
 
 
 def fetch_django(folder):
-    pip = sys.executable, "-m", "pip", "--quiet"
+    pip = interpreter(), "-m", "pip", "--quiet"
     run(*pip, "download", "--no-deps", "--no-binary", "Django", "--dest", folder, DJANGO)
     run("tar", "-xf", *glob.glob(f"{folder}/*.tar.gz"), "--strip-components=1", "-C", folder)
-    run(*pip, "install", "--target", f"{folder}/needs", "asgiref==3.14.1", "sqlparse==0.6.1")
+    run(*pip, "install", "--target", f"{folder}/needs", "asgiref==3.14.1", "sqlparse==0.6.1", "mysqlclient==2.3.2")
 
 
 def run_group(group, results, host, port=""):
@@ -56,7 +56,7 @@ def run_group(group, results, host, port=""):
     environment = {**os.environ, "PYTHONPATH": f"{source}:{source}/needs:{HERE}/tools", "PYTHONDONTWRITEBYTECODE": "",
                    "PYTHONPYCACHEPREFIX": f"{source}/compiled", "SUITE_RESULTS": results, "SUITE_HOST": host,
                    "SUITE_PORT": str(port)}
-    run(sys.executable, "runtests.py", "--settings=django_suite", "--noinput", "--parallel=1", *group.split(),
+    run(interpreter(), "runtests.py", "--settings=django_suite", "--noinput", "--parallel=1", *group.split(),
         cwd=f"{source}/tests", env=environment)
 
 

@@ -16,8 +16,7 @@ from gateways import PATIENCE, check, run_gateway_tests, start_gateways
 from toolchains import MAVEN_PLUGIN, go_tool, interpreter, jdk_tool
 
 TOOLS = os.path.join(HERE, "tools")
-# Django 6.1 refuses a server that reports a version below 8.4. It runs on Debian's Python, for Debian's mysqlclient.
-DJANGO = ("Django==5.2.20",)
+DJANGO = "Django==6.1.4", "mysqlclient==2.3.2"
 ALCHEMY = "SQLAlchemy==2.1.11", "alembic==1.21.0", "PyMySQL==1.2.4"
 
 
@@ -49,11 +48,11 @@ def copy_of(cluster, name):
 def django(cluster):
     first, second, _ = start(cluster)
     site = copy_of(cluster, "django")
-    environment = python_environment(sys.executable, DJANGO, DJANGO_SETTINGS_MODULE="settings",
+    environment = python_environment(interpreter(), DJANGO, DJANGO_SETTINGS_MODULE="settings",
                                      LEAT_SQL_PORT=str(first.port))
 
     def manage(*words):
-        return run(sys.executable, "-m", "django", *words, cwd=site, env=environment)
+        return run(interpreter(), "-m", "django", *words, cwd=site, env=environment)
     manage("makemigrations", "polls")
     manage("migrate")
     environment["LEAT_SECOND_VERSION"] = "1"
@@ -64,7 +63,7 @@ def django(cluster):
                  "question = models.ForeignKey(PollsQuestion", "unique_together = (('question', 'choice_text'),)"):
         check(line in models, models)
 
-    visitor = subprocess.Popen([sys.executable, "visit.py"], cwd=site, env=environment, text=True,
+    visitor = subprocess.Popen([interpreter(), "visit.py"], cwd=site, env=environment, text=True,
                                stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     cluster.helpers.append(visitor)
     equal(visitor.stdout.readline(), "halfway\n")
