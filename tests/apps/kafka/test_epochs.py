@@ -161,7 +161,7 @@ def record(cluster: Cluster) -> None:
 def stored_epochs_open(cluster: Cluster) -> None:
     with tarfile.open(FIXTURE) as archive:
         archive.extractall(cluster.dir)
-    run(cluster.start(), "restore", cluster.dir + "/backup")
+    run(cluster.start(), "restore", cluster.dir + "/backup", "--no-retention")  # the topic keeps seven days
     brokers = leat(cluster)
     partition, committed = brokers.leader("t"), brokers.committed("g", "t")
     equal((committed.offset, end_of(partition, committed.leader_epoch), partition.seek().offset), (4, 5, 10))

@@ -77,7 +77,7 @@ def a_topic_is_restored_alone_or_with_the_state(cluster):
     run(node, "log", "rm", "kafka-state", "--yes")
     run(node, "restore", path, "--topic", topic)
     brokers.gateways[0].start()
-    equal(found(), (0, -1, "1048588"))
+    equal(found(), (1, -1, "1048588"))  # the start offset is stored with the log
     brokers("delete_topics", topics=[topic])
     brokers.gateways[0].stop()
     run(node, "log", "rm", "kafka-state", "--yes")
