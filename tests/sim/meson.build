@@ -194,6 +194,8 @@ test('sim sick nodes, every fault', python, args: [files('test_sick.py'), '--slo
   protocol: 'tap', timeout: 900, suite: ['sim', 'unsanitized', 'slow'])
 test('sim cures', python, args: files('test_cures.py'), depends: leat_sim, env: system_env, protocol: 'tap',
   timeout: 300, suite: ['sim', 'unsanitized'])
+test('sim cures, regression seeds', python, args: [files('test_cures.py'), '--fresh', '0'], depends: leat_sim,
+  env: system_env, protocol: 'tap', timeout: 900, suite: ['sim', 'unsanitized', 'slow'])
 test('sim cures, fresh seeds', python, args: [files('test_cures.py'), '--fresh', '200'], depends: leat_sim,
   env: system_env, protocol: 'tap', timeout: 1800, suite: 'long')
 test('sim rounds', python, args: files('test_rounds.py'), depends: leat_sim, env: system_env, protocol: 'tap',
