@@ -36,6 +36,9 @@ CORRECTED: list[tuple[str, str, str, str]] = [
      '"add", "default", "--uid", str(os.geteuid()), '),
     ("a new login has no rights", "kafka/test_logins.py", '*["--uid", str(7000 + number)] * (number > 0), ',
      '"--uid", str(7000 + number if number else 0), '),
+    ("an export drops no header unasked", "kafka/test_compressed.py", '"--from", "9")',
+     '"--from", "259", "--values-only")'),
+    ("a topic keeps its records by default", "kafka/test_protocol.py", '(None, "604800000")', '(None, "-1")'),
     *(("leat-kv evicts only by a chosen policy", *row) for row in (
         ("test_gateway.py", '"oldest-write"', '"noeviction"'),
         ("test_kv.py", "expiry, eviction:", "expiry:"),

@@ -104,15 +104,15 @@ def unpack(cluster, archive, arenas):
             subprocess.run(["cp", "-rT", folder / name, root], check=True)
 
 
-def verify(*words):
+def verify(*words, code=0):
     done = run(*words)
-    check(done.returncode == 0, f"{words}: {done.stdout} {done.stderr}")
+    check(done.returncode == code, f"{words}: {done.stdout} {done.stderr}")
 
 
-def unpack_backup(cluster, fixture):
+def unpack_backup(cluster, fixture, has_gap=False):
     dest = f"{cluster.dir}/backup"
     shutil.unpack_archive(HERE / fixture / "backup.tar.xz", dest)
-    verify("backup", "--verify", dest)
+    verify("backup", "--verify", dest, code=5 if has_gap else 0)
     return dest
 
 

@@ -273,7 +273,7 @@ def backup2_restores(cluster):
 
 
 def backup3_restores(cluster):
-    node, dest = cluster.start(), unpack_backup(cluster, "backup3")
+    node, dest = cluster.start(), unpack_backup(cluster, "backup3", has_gap=True)
     recorded = json.loads((HERE / "backup3" / "logs.json").read_text(encoding="utf-8"))
     leat(node, "restore", dest, "--until", recorded["early"][-1]["time_ns"])
     check(restored_records(node, "orders") == recorded["early"], "the span before the gap")

@@ -159,10 +159,10 @@ def resuming_below_the_start(cluster):
     wait_for(lambda: node.now()["base"] == 2 * MIB, "the trim")
     first = objects(leat(node, "tail", "--count", 1, "--json"))[0]["offset"]
     check(first > 0, "nothing was trimmed")
-    for start in ("start", first, "time:0"):
+    for start in ("start", first):
         done = leat(node, "tail", "--from", start, "--count", 1, "--json")
         check([o["offset"] for o in objects(done)] == [first] and not done.stderr, f"{done}")
-    for start in (0, first - 1):
+    for start in (0, first - 1, "time:0"):
         for follow in ((), ("--follow",)):
             done = leat(node, "tail", "--from", start, "--count", 1, "--json", *follow, code=1)
             record, error = objects(done)
