@@ -3,6 +3,7 @@
 """A user who may no longer read a log gets no later record (H4), whatever files it has kept. Needs root."""
 import glob
 import os
+import signal
 import subprocess
 import sys
 
@@ -32,9 +33,12 @@ class Follower:
 
     def keep_files(self):
         """Opens what the process has mapped or open, as a program that ignores the library would keep it."""
+        self.process.send_signal(signal.SIGSTOP)  # or it could close a file that is listed here
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED)
         links = glob.glob(f"/proc/{self.process.pid}/map_files/*") + glob.glob(f"/proc/{self.process.pid}/fd/*")
         kept = [open(link, "rb", buffering=0) for link in links
                 if any(mark in os.readlink(link) for mark in ("/log-", "segment"))]
+        self.process.send_signal(signal.SIGCONT)
         check(kept, "the reader has no file of the log")
         return kept
 
