@@ -32,7 +32,7 @@ class Playbooks:
             "leat_net": {"kind": "af_packet", "interface": "eth0"}, "leat_health_seconds": 240,
             "leat_settings": {"storage": {"scrub": "1MiB"}}, "ansible_become": False,
             "leat_kafka": True, "leat_sql": True, "leat_kv": True, "leat_kv_metrics": "127.0.0.1:9402",
-            "leat_grpc": True, "leat_gateway_users": [{"name": "app", "password": "secret"}],
+            "leat_grpc": True, "leat_gateway_users": [{"name": "app", "password": "secret", "uid": 0}],
             "ansible_ssh_executable": os.path.join(HERE, "shell.sh"), "ansible_ssh_transfer_method": "piped"}
 
     def list(self, host, node_id, **variables):
