@@ -7,6 +7,7 @@ import importlib
 import subprocess
 import sys
 import tarfile
+import time
 from functools import partial
 from pathlib import Path
 
@@ -16,6 +17,7 @@ from cluster import CALM, Cluster
 from gateways import program, run_gateway_tests
 from members import ask, lead, run, until
 from programs import CLIENTS, java, python_libraries
+from test_clock import WallClock
 from test_forks import LEASE_MS, Scene, end_of, epoch_of
 from test_recover import lose, recover_all
 from test_upgrade import PROGRAM, restart
@@ -161,7 +163,9 @@ def record(cluster: Cluster) -> None:
 def stored_epochs_open(cluster: Cluster) -> None:
     with tarfile.open(FIXTURE) as archive:
         archive.extractall(cluster.dir)
-    run(cluster.start(), "restore", cluster.dir + "/backup", "--no-retention")  # the topic keeps seven days
+        recorded = max(member.mtime for member in archive)
+    WallClock(cluster.nodes[0], int(recorded - time.time()) + 60)  # the group and the records expire after seven days
+    run(cluster.start(), "restore", cluster.dir + "/backup", "--no-retention")
     brokers = leat(cluster)
     partition, committed = brokers.leader("t"), brokers.committed("g", "t")
     equal((committed.offset, end_of(partition, committed.leader_epoch), partition.seek().offset), (4, 5, 10))
