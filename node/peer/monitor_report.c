@@ -180,8 +180,10 @@ void monitor_take_report(struct peer_table *peers, unsigned index,
     if (other != monitor_worker(peers, peer))
         return;
     struct leat_wire_times times = report_store(peers, &peer->monitor.report, view);
-    if (times.echo_ns != 0 && times.echo_ns <= peers->env->now_ns)
-        monitor_take_round_trip(peers, peer, peers->env->now_ns - times.echo_ns,
+    /* FT17: at the end whose clock is slow, the peer's wait can exceed the whole round trip. */
+    if (times.echo_ns != 0)
+        monitor_take_round_trip(peers, peer,
+                                peers->env->now_ns - least(times.echo_ns, peers->env->now_ns),
                                 times.in_flight_bytes);
     monitor_take_counts(peers, &peer->monitor, body->heartbeats, link->heartbeats_heard);
 }

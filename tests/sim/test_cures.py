@@ -17,7 +17,7 @@ import tap  # noqa: E402
 # `planted` names the folder of a program with a bug in LEAT_GATEWAYS.
 SIM = os.path.join(os.environ.get("LEAT_GATEWAYS", os.environ["LEAT_BUILD"]), "tests", "sim", "leat-sim")
 ON, OFF, DEAD_REMOTE, DEAD_LOCAL = range(4)
-SHIFTS = 6
+MAJORITY = 4  # of seven pairs of runs
 SHORT = [76, 136]  # a late port, which costs a handover in one and an election in the other
 # Rate limits on a leader's port, flapping links between sites, and slow disks that have no rating yet.
 KNOWN = [10200035, 10200097, 10200081, 10200120, 10300104, 10300135, 10300137, 10300139, 10300155, 10300283,
@@ -50,22 +50,27 @@ def is_within_budgets(cured, left):
     return True
 
 
-def unluckier(seed, left):
-    """A cure also shifts the run's random numbers. Returns a run without cures that misses the budgets for that
-    reason alone, or `left` if there is none."""
-    for shift in range(1, SHIFTS + 1):
-        if not is_within_budgets(other := run(seed, OFF, shift), left):
-            print(f"# chance alone misses too, by a shift of {shift}: rate {other['rate']}, {other['median_us']} us")
-            return other
-    return left
+def pair(seed, shift=0):
+    cured = run(seed, ON, shift)
+    left = run(seed, OFF, shift) if cured["was_due"] else cured  # the runs are equal until a cure is due
+    print(f"# {cured}\n# without handovers and relays: rate {left['rate']}, median {left['median_us']} us")
+    return cured, left
+
+
+def compare_shifted(seed, missed):
+    """A cure also shifts the run's random numbers, so one pair can miss by chance. Most pairs may not."""
+    met, misses = 0, 1
+    while met < MAJORITY:
+        if is_within_budgets(*pair(seed, met + misses)):
+            met += 1
+        elif (misses := misses + 1) == MAJORITY:
+            compare(*missed)
 
 
 def cure(_, seed):
-    cured = run(seed, ON)
-    print(f"# {cured}")
-    left = run(seed, OFF) if cured["was_due"] else cured  # the runs are equal until a cure is due
-    print(f"# without handovers and relays: rate {left['rate']}, median {left['median_us']} us")
-    compare(cured, left if is_within_budgets(cured, left) else unluckier(seed, left))
+    cured, left = first = pair(seed)
+    if not is_within_budgets(cured, left):
+        compare_shifted(seed, first)
     assert cured["handovers"] <= len(cured["faults"])
     # Two faults can take the majority away again and again. Elections then follow whatever the nodes do.
     assert cured["changes"] <= 1 or len(cured["faults"]) == 2

@@ -173,7 +173,7 @@ static void await_sound_links(unsigned sick)
     }
 }
 
-/* FT7, FT10. Returns the time from the fault's end until the preferred nodes lead, or until a bad
+/* FT7. Returns the time from the fault's end until the preferred nodes lead, or until a bad
  * link is no longer named. */
 static uint64_t relapse(unsigned sick, unsigned leader, bool is_link)
 {
