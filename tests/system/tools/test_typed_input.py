@@ -303,7 +303,7 @@ def without_quorum(cluster):
     wait_for(lambda: cause in leat(node, "status") and all(log["leader"] == 0 for log in node.answer()["logs"]),
              "status to show it", every=0.1)
     rows = [("append --timeout 100ms", 4), ("log create x --timeout 100ms", 4), ("fence orders 1 --timeout 100ms", 4),
-            ("tail orders", 0), ("tail-position orders", 1), ("transfer orders", 1),
+            ("tail orders", 1), ("tail later", 1), ("tail-position orders", 1), ("transfer orders", 1),
             ("log trim orders --position 0", 1),
             ("log configure orders --retention-age 1h", 4), ("log rm orders -y", 4), ("log allow orders nobody", 4)]
     running = [start(node, line) for line, _ in rows]  # side by side: some wait for ten seconds

@@ -119,6 +119,7 @@ int cli_log(const struct cli_common *common, const char *text, uint32_t *ret_log
 {
     uint64_t number;
     struct leat_log_entry entry;
+    char cause[CLI_QUORUM_BYTES];
     if (cli_number(text, UINT32_MAX, &number)) {
         *ret_log = (uint32_t)number;
         cli_about_log = *ret_log;
@@ -130,6 +131,10 @@ int cli_log(const struct cli_common *common, const char *text, uint32_t *ret_log
     int rc = leat_log_find(common->socket, text, &entry);
     if (rc == LEAT_ENOLOG && cli_logs_sync(common)) /* this node may lag */
         rc = leat_log_find(common->socket, text, &entry);
+    else if (rc == LEAT_ENOLOG && cli_quorum_problem(common, 0, cause))
+        return cli_fail(CLI_FAILED, LEAT_ENOLEADER,
+                        "%s: this node knows no log named '%s', but it may be behind: %s",
+                        common->name, text, cause);
     if (rc == LEAT_ENOLOG && cli_is_topic(common, text))
         return cli_fail(CLI_FAILED, rc,
                         "%s: '%s' is a topic, not a log: use --topic or leat topic, or name a "

@@ -131,6 +131,8 @@ static int tail_edge(const struct cli_common *common, struct tail_run *run, enum
     int exit_code = CLI_OK;
     int rc = leat_reader_open(run->client, run->log, from, 0, run->level | LEAT_READ_UNCOMMITTED,
                               &reader);
+    if (rc == LEAT_EAGAIN && run->end.is_short)
+        return tail_end_check(common, &run->end);
     if (rc != LEAT_OK)
         return cli_fail_look(common, rc);
     leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
