@@ -4,7 +4,9 @@
  */
 #include "node/promote.h"
 
+#include <arpa/inet.h>
 #include <dirent.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -162,10 +164,32 @@ static int check_logs(const struct promotion *promotion)
     return LEAT_OK;
 }
 
+/* A name is not resolved, because a silent name server would hold up the follower. */
+static int check_address(const struct promotion *promotion)
+{
+    const struct leat_config *config = promotion->config;
+    const struct leat_config_node *own =
+        &config->nodes[leat_config_node_index(config, config->node_id)];
+    if (config->net != LEAT_NET_UDP || own->host[0] != 0)
+        return LEAT_OK;
+    const struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(own->ipv4)};
+    char text[INET_ADDRSTRLEN];
+    int descriptor = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0), rc = LEAT_OK;
+    if (descriptor < 0 || bind(descriptor, (const struct sockaddr *)&address, sizeof(address)) != 0)
+        rc = refuse(promotion, LEAT_ESYSTEM, "%s: the node could not use its ip, %s: %s",
+                    config->path, inet_ntop(AF_INET, &address.sin_addr, text, sizeof(text)),
+                    errno == EADDRNOTAVAIL ? "it is no address of this host" : strerror(errno));
+    if (descriptor >= 0)
+        close(descriptor);
+    return rc;
+}
+
 static int check_host(const struct promotion *promotion)
 {
     const struct leat_config *config = promotion->config;
     int rc = leat_node_check(config, config->path, promotion->error, promotion->error_bytes);
+    if (rc == LEAT_OK)
+        rc = check_address(promotion);
     if (rc == LEAT_OK)
         rc = leat_node_check_security(config, promotion->error, promotion->error_bytes);
     return rc == LEAT_OK ? directories_look(config, promotion->error, promotion->error_bytes) : rc;

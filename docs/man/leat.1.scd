@@ -201,7 +201,7 @@ copy has, and without *-f* exits with 1.
 *--from* *start*|*end*|_OFFSET_|*-*_N_|[*time:*]_WHEN_
 	Where to start. *-*_N_ means *-n* _N_. _WHEN_ selects the first record that is not older. A plain
 	number is an offset, so a Unix time needs *time:*. An _OFFSET_ beyond the end of the log or of a partition
-	makes *tail* exit with 1. *--since* is an alias.
+	makes *tail* exit with 1. A new consumer or group begins at the end in that case. *--since* is an alias.
 
 *--count* _N_
 	Stops after _N_ records.
@@ -783,8 +783,9 @@ On a standby host, _FILE_ configures its future node, and *--dir* _DIR_ names th
 	*--lost*. *--json* prints _node_, _drill_, _config_, _data_dir_, _arena_dir_, _socket_, _cut_time_ns_,
 	_logs_, _lost_ and _faults_.
 
-	It refuses a host that *standby status* finds not promotable. *--accept-damage* accepts damaged
-	segments, except in log 0. Records that no other host has are then lost.
+	It refuses a host that *standby status* finds not promotable, and reads every segment to find
+	damage. *--accept-damage* accepts damaged segments, except in log 0, and reads only those that
+	*standby status* does. Records that no other host has are then lost.
 
 *standby promote* *--config* _FILE_ *--drill* _DIR_ [*--accept-damage*]
 	Makes a node for tests in _DIR_, while the following goes on. Use _DIR_/leat.yaml for *recover* and

@@ -45,17 +45,25 @@ static bool arena_directory(const char *directory, const struct leat_uuid *node,
     return true;
 }
 
-int node_arena_place(const char *directory, char *error, unsigned error_bytes)
+/* Of the directory, or of the place where it will be made. */
+static bool arena_file_system(const char *directory, struct statfs *ret_fs)
 {
     char place[LEAT_CONFIG_TEXT_BYTES];
-    struct statfs fs;
     snprintf(place, sizeof(place), "%s", directory);
-    while (statfs(place, &fs) != 0) { /* where it will be made */
+    while (statfs(place, ret_fs) != 0) {
         char *end = strrchr(place, '/');
         if (errno != ENOENT || !end || end == place)
-            return LEAT_OK; /* making it says why */
+            return false;
         *end = '\0';
     }
+    return true;
+}
+
+int node_arena_place(const char *directory, char *error, unsigned error_bytes)
+{
+    struct statfs fs;
+    if (!arena_file_system(directory, &fs))
+        return LEAT_OK; /* making it says why */
     if (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC)
         return LEAT_OK;
     snprintf(error, error_bytes,
@@ -68,7 +76,7 @@ uint64_t node_arena_budget(const struct leat_config *config)
 {
     struct statfs fs;
     uint64_t holds = 0;
-    if (statfs(config->arena_dir, &fs) == 0)
+    if (arena_file_system(config->arena_dir, &fs))
         holds = (uint64_t)fs.f_blocks * (uint64_t)fs.f_bsize; /* 0: a tmpfs without a limit */
     return holds != 0 && holds < config->arena_budget_bytes ? holds : config->arena_budget_bytes;
 }

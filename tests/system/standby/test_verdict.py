@@ -8,6 +8,7 @@ import random
 import re
 import shutil
 import signal
+import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -66,6 +67,9 @@ def sb13_all_show_one_verdict(cluster: Cluster) -> None:
     changed = good.replace("nodes: [", "nodes: [{id: 1, ip: 127.0.0.2}, ")
     host.config.write_text(re.sub(r"[^ ]*(/ca.crt|/node101.crt|/node101.key)", foreign + r"\1", changed))
     all_say(host, "host", "trust")
+    host.config.write_text(re.sub(r"(id: 101, ip: )[\d.]+", r"\g<1>192.0.2.1", good))
+    all_say(host, "host")
+    check("no address of this host" in host.status()["faults"][0]["text"], "the address is not named")
     host.config.write_text(good)
 
     gate.on(FRAMES, lambda body: None)  # no repair succeeds
@@ -197,6 +201,38 @@ def one_damaged_segment_leaves_the_rest(cluster: Cluster) -> None:
             path.write_bytes(whole)
         flip(next(directory_of(host).glob("log-0/*.segment")), 100)
         refuses(host, *PROMOTE, "--accept-damage", saying="without log 0", code=5)
+
+
+def promote_reads_what_status_leaves(cluster: Cluster) -> None:
+    main, old = promotions.found(cluster), cluster.nodes[0]
+    run(old, "log", "create", "big", "--segment", "32MiB")
+    for _ in range(10):
+        append_mib(old, "big", 30)
+    with following(main, 11) as site:
+        site.catch_up()
+        main.lose()
+        end(site.followers[host := site.node])
+        flip(min(directory_of(host).glob("log-2/*.segment")), MIB)
+        verdict = standby(host, "status", code=1)
+        check(verdict["promotable"] and verdict["cut"]["unread_bytes"] > 0, verdict)
+        refuses(host, *PROMOTE, saying="add --accept-damage", code=5)
+        check("damage" in names(standby(host, "status", code=5)), "the finding is forgotten")
+
+
+def a_drill_needs_memory_and_a_disk_that_writes(cluster: Cluster) -> None:
+    skip_unless_root("to mount file systems")
+    with lost_main(cluster) as (site, _), contextlib.ExitStack() as stack:
+        host, small, frozen = site.node, Path(cluster.dir, "small"), Path(cluster.dir, "frozen")
+        for place, options in (small, ["-t", "tmpfs", "-o", "size=2M", "small"]), (frozen, ["-Br", frozen]):
+            place.mkdir()
+            subprocess.run(["mount", *options, place], check=True)
+            stack.callback(subprocess.run, ["umount", place], check=True)
+        good = Path(host.config).read_text()
+        Path(host.config).write_text(re.sub(r"(arena_dir: )[^\s,}]+", rf"\1{small}/missing", good))
+        same(standby(host, "status", code=1)["promotable"], False)
+        refuses(host, "promote", "--drill", host.data + ".drill", saying="MiB of memory")
+        Path(host.config).write_text(good.replace(host.data, f"{frozen}/data"))
+        refuses(host, "status", "--dir", directory_of(host), saying="read-only file system")
 
 
 def a_peer_supplies_what_a_damaged_host_lacks(cluster: Cluster) -> None:
@@ -335,6 +371,8 @@ TESTS = [
     ("sb19 hosts that distrust each other are not joined", sb19_hosts_that_distrust_each_other_are_not_joined,
      settings(1)),
     ("one damaged segment leaves the rest", one_damaged_segment_leaves_the_rest, settings(1)),
+    ("promote reads what status leaves", promote_reads_what_status_leaves, settings(1)),
+    ("a drill needs memory and a disk that writes", a_drill_needs_memory_and_a_disk_that_writes, settings(1)),
     ("a peer supplies what a damaged host lacks", a_peer_supplies_what_a_damaged_host_lacks, settings(1)),
     ("a good verdict holds after a few faults", lambda cluster: random_faults(cluster, 1, 2, [11]), settings(1)),
     ("a good verdict holds after random faults of one host",

@@ -80,7 +80,7 @@ static void notes_verify(struct standby_directory *directory, const struct stand
 /* The newest segments of all logs come first, because the scrub may never have read them. Returns
  * the bytes that are left unread. */
 static uint64_t segments_verify(struct standby_directory *directory, const struct standby_cut *cut,
-                                struct standby_finding *damage)
+                                uint64_t sealed_bytes, struct standby_finding *damage)
 {
     uint64_t read_bytes = 0, unread_bytes = 0;
     bool has_more = true;
@@ -91,7 +91,7 @@ static uint64_t segments_verify(struct standby_directory *directory, const struc
             if (back_bytes > standby_last_base(log) - log->start_pos)
                 continue;
             uint64_t base_pos = standby_last_base(log) - back_bytes;
-            bool reads = depth == 0 || read_bytes + log->row.segment_bytes <= STANDBY_VERIFY_BYTES;
+            bool reads = depth == 0 || read_bytes + log->row.segment_bytes <= sealed_bytes;
             finding_take(damage,
                          reads ? standby_segment_verify(directory, log, base_pos)
                                : standby_segment_look(directory, log, base_pos),
@@ -105,7 +105,7 @@ static uint64_t segments_verify(struct standby_directory *directory, const struc
 }
 
 struct standby_cut *standby_facts_gather(const struct leat_config *config,
-                                         struct standby_directory *directory,
+                                         struct standby_directory *directory, uint64_t sealed_bytes,
                                          struct standby_facts *ret_facts,
                                          uint64_t *ret_unread_bytes)
 {
@@ -122,6 +122,6 @@ struct standby_cut *standby_facts_gather(const struct leat_config *config,
     ret_facts->taken_ns = standby_taken_ns(directory, cut);
     standby_facts_of_host(config, directory, cut, ret_facts);
     notes_verify(directory, cut, &ret_facts->damage);
-    *ret_unread_bytes = segments_verify(directory, cut, &ret_facts->damage);
+    *ret_unread_bytes = segments_verify(directory, cut, sealed_bytes, &ret_facts->damage);
     return cut;
 }

@@ -8,14 +8,14 @@
 
 #include "standby/verdict.h"
 
-/* Of sealed segments. Beyond that, a command relies on the follower's scrub, so that a promotion's
- * time does not grow with the logs. */
-#define STANDBY_VERIFY_BYTES (UINT64_C(256) << 20)
+/* Of sealed segments, for a look that must not take longer as the logs grow. */
+#define STANDBY_QUICK_BYTES (UINT64_C(256) << 20)
 
 /* All facts, for a command. Call standby_pin() first. The caller frees the cut. NULL: there is
- * none. *ret_unread_bytes is how much of it was not verified. */
+ * none. It verifies at most `sealed_bytes` of sealed segments, and *ret_unread_bytes is the rest.
+ */
 struct standby_cut *standby_facts_gather(const struct leat_config *config,
-                                         struct standby_directory *directory,
+                                         struct standby_directory *directory, uint64_t sealed_bytes,
                                          struct standby_facts *ret_facts,
                                          uint64_t *ret_unread_bytes);
 

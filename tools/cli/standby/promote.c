@@ -25,6 +25,7 @@ static const char promote_help[] =
     "Makes a node's data directory from the standby's cut. Records behind the cut are lost.\n"
     "storage.data_dir must be empty. If the command fails or is interrupted, run it again. It\n"
     "accepts an old cut and a stopped follower, and shows them as leat standby status does.\n"
+    "It first reads the whole copy, and refuses one that is damaged.\n"
     "\n"
     "  1. Turn off the main site's nodes, client nodes and servers. They must stay off for good.\n"
     "  2. Run this command on every standby host. It prints the ids of the old nodes.\n"
@@ -43,7 +44,7 @@ static const char promote_help[] =
     "  --dir DIR      the standby's directory (default: storage.data_dir with .standby added)\n"
     "  --accept-damage\n"
     "                 promote a host with damaged segments. The other hosts supply their records.\n"
-    "                 Records that no host has are lost\n"
+    "                 Records that no host has are lost. Only the newest segments are read first\n"
     "  --json         print one JSON object\n"
     "\n"
     "examples:\n"
@@ -61,11 +62,13 @@ struct promoting {
     const char *from;  /* NULL: the cut's */
 };
 
-/* Loads the cut, and judges it as leat standby status does (SB13). */
+/* Loads the cut, and judges it as leat standby status does (SB13). Any byte may have been damaged
+ * since the scrub has read it. */
 static void verdict_find(struct promoting *promoting)
 {
     uint64_t unread_bytes;
-    promoting->cut = standby_facts_gather(&promoting->config, &promoting->directory,
+    uint64_t sealed_bytes = promoting->order.accepts_damage ? STANDBY_QUICK_BYTES : UINT64_MAX;
+    promoting->cut = standby_facts_gather(&promoting->config, &promoting->directory, sealed_bytes,
                                           &promoting->facts, &unread_bytes);
     if (promoting->drill) /* it frees nothing of a round */
         promoting->facts.room.spare_bytes = 0;

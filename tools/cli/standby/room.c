@@ -5,10 +5,12 @@
 #include "standby/room.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/magic.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
+#include <unistd.h>
 
 #include "storage/adopt.h"
 
@@ -31,6 +33,17 @@ static uint64_t need_bytes(const struct leat_config *config, const struct standb
     return bytes;
 }
 
+/* After an error, ext4 refuses writes although its mount stays writable. Opening a file shows that,
+ * and does not wait for a disk that hangs. */
+static bool is_read_only(const struct standby_directory *directory)
+{
+    int file = openat(directory->descriptor, "cut", O_WRONLY | O_CLOEXEC);
+    if (file < 0)
+        return errno == EROFS;
+    close(file);
+    return false;
+}
+
 int standby_room_measure(const struct leat_config *config, struct standby_directory *directory,
                          const struct standby_cut *cut, struct standby_room *ret_room)
 {
@@ -48,6 +61,11 @@ int standby_room_measure(const struct leat_config *config, struct standby_direct
         return standby_fail(
             directory->error, LEAT_ESYSTEM,
             "%s is in memory (tmpfs): set storage.data_dir to a directory on a disk", place);
+    bool has_failed = is_read_only(directory);
+    if (has_failed || (access(place, W_OK) != 0 && errno == EROFS))
+        return standby_fail(directory->error, LEAT_ESYSTEM,
+                            "%s is on a read-only file system: see the kernel's log",
+                            has_failed ? directory->path : place);
     room.can_link = data.st_dev == standby.st_dev;
     room.need_bytes = need_bytes(config, cut, room.can_link);
     room.free_bytes = (uint64_t)system.f_bavail * system.f_frsize;

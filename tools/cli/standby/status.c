@@ -191,7 +191,7 @@ static void status_print(const struct status *status)
     if (!cut)
         return;
     if (status->unread_bytes > 0)
-        printf("unread    %s, which only the follower's scrub verifies\n",
+        printf("unread    %s, which the follower's scrub and a promotion verify\n",
                cli_about_bytes(status->unread_bytes, about));
     printf("cut       %s, %s old\n\n%6s  %14s  %10s  NAME\n", cli_date_text(cut->time_ns, date),
            cli_about_ns(status->verdict.age_ns, about), "LOG", "NEXT OFFSET", "SIZE");
@@ -209,8 +209,8 @@ static int status_show(const struct cli_common *common, const struct leat_config
     int rc = standby_pin(&status->directory);
     if (rc != LEAT_OK)
         return standby_command_fail(common, rc, status->directory.error);
-    status->cut =
-        standby_facts_gather(config, &status->directory, &status->facts, &status->unread_bytes);
+    status->cut = standby_facts_gather(config, &status->directory, STANDBY_QUICK_BYTES,
+                                       &status->facts, &status->unread_bytes);
     standby_unpin(&status->directory);
     standby_judge(&status->facts, &status->verdict);
     if (common->json)

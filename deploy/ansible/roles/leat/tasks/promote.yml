@@ -9,8 +9,10 @@
         cmd: >-
           {{ leat_as_user }} standby promote --config /etc/leat/leat.yaml --main-is-off --json
           {{ '--from ' ~ leat_main_servers | quote if leat_main_servers else '' }}
-          {{ '--accept-damage' if leat_promotable.rc == 5 and '"faults"' in leat_promotable.stdout else '' }}
+          {{ '--accept-damage' if accepts | bool and '"faults"' in leat_promotable.stdout else '' }}
         chdir: /
+      vars:
+        accepts: "{{ leat_promotable.rc == 5 or leat_accept_loss | bool }}"
       register: leat_promoted
       changed_when: not leat_host.is_promoted
 
