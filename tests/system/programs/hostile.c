@@ -471,6 +471,12 @@ static bool map_and_delete(struct leat_client *client, unsigned number, uint64_t
     do {
         (void)leat_poll(client, NULL, 0); /* it attaches again when a replica replaces a cache */
         rc = leat_reader_open(client, log, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, ret_reader);
+        struct leat_record record;
+        if (rc == LEAT_OK && leat_reader_next(*ret_reader, &record) == LEAT_ENONODE) {
+            leat_reader_close(*ret_reader); /* it would wait until the node lets it map the log */
+            *ret_reader = NULL;
+            rc = LEAT_ENONODE;
+        }
     } while (rc != LEAT_OK && hostile_now_ns() < end_ns);
     if (rc == LEAT_OK)
         leat_log_delete(socket_path, log, unused, sizeof(unused));
