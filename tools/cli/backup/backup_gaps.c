@@ -39,8 +39,9 @@ void backup_gaps_count_restored(struct backup *backup)
 /* Later records stand for the trimmed ones: a snapshot, a commit or an image. */
 static bool is_superseded(const struct backup_log *log)
 {
-    return log->is_service || backup_holds_state(log) || backup_holds_offsets(log) ||
-           backup_is_compacted(log) || log->label.role == LEAT_LABEL_IMAGE;
+    return log->is_service || (log->label.flags & LEAT_LABEL_COMMANDS) || backup_holds_state(log) ||
+           backup_holds_offsets(log) || backup_is_compacted(log) ||
+           log->label.role == LEAT_LABEL_IMAGE;
 }
 
 size_t backup_gaps_report(const struct backup *backup)
