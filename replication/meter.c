@@ -89,12 +89,14 @@ static uint32_t losses_ppm(const struct leat_losses *losses)
                              : (uint32_t)min_u64(losses->lost * MILLION / losses->sent, MILLION);
 }
 
-/* A loss that is known lasts for as long as it is merely likely. */
+/* A loss that is known lasts for as long as it is merely likely. It returns as easily while
+ * the balancer waits. */
 static void meter_judge_losses(struct leat_link_meter *meter, const struct leat_losses *losses,
                                const struct leat_meter_limits *limits)
 {
     if (losses_exceed(losses, LEAT_LOSS_TOLERANCE) ||
-        (leat_memory_holds(&meter->loss, limits->now_ns) &&
+        (leat_memory_holds(&meter->loss,
+                           limits->now_ns - min_u64(limits->now_ns, limits->memory_ns)) &&
          losses_ppm(losses) > MILLION / LEAT_LOSS_TOLERANCE))
         leat_memory_note(&meter->loss, limits->now_ns, limits->memory_ns);
 }
@@ -181,14 +183,20 @@ unsigned leat_meter_troubles(const struct leat_link_meter *meter, uint64_t now_n
     return troubles;
 }
 
-/* Each datagram of a unit that is lost costs another round trip. The lag is what the last message
- * of a burst waits, so the middle one waits for half of it. */
+/* The lag is what the last message of a burst waits, so the middle one waits for half of it. */
+struct leat_estimate leat_meter_under_load(const struct leat_link_meter *meter, uint64_t now_ns)
+{
+    uint32_t lag_us = leat_memory_holds(&meter->lag, now_ns) ? meter->lag_us : 0;
+    return (struct leat_estimate){lag_us / 2, lag_us, leat_memory_holds(&meter->loss, now_ns)};
+}
+
+/* Each datagram of a unit that is lost costs another round trip. */
 struct leat_estimate leat_meter_estimate(const struct leat_link_meter *meter,
                                          const struct leat_link_health *health, uint64_t now_ns)
 {
     uint64_t datagrams = LEAT_TRAIN_UNIT_BYTES / max_u64(health->datagram_bytes, 1024);
     uint64_t sending_us = health->slow.is_bad ? health->least_ns / 1000 : 0;
-    uint32_t lag_us = leat_memory_holds(&meter->lag, now_ns) ? meter->lag_us : 0;
+    struct leat_estimate lag = leat_meter_under_load(meter, now_ns);
     uint64_t least_us = samples_range(&meter->unqueued).least_us + sending_us / datagrams;
     uint64_t most_us = samples_range(&meter->round_trips).most_us;
     if (leat_memory_holds(&meter->loss, now_ns))
@@ -196,6 +204,6 @@ struct leat_estimate leat_meter_estimate(const struct leat_link_meter *meter,
                    max_u64(losses_ppm(&meter->heartbeats), losses_ppm(&meter->messages)) / MILLION;
     most_us = meter->best_us == 0 ? LEAT_ESTIMATE_UNKNOWN : most_us + sending_us;
     return (struct leat_estimate){
-        .least_us = (uint32_t)min_u64(max_u64(least_us, lag_us / 2), LEAT_ESTIMATE_UNKNOWN),
-        .most_us = (uint32_t)min_u64(max_u64(most_us, lag_us), LEAT_ESTIMATE_UNKNOWN)};
+        .least_us = (uint32_t)min_u64(max_u64(least_us, lag.least_us), LEAT_ESTIMATE_UNKNOWN),
+        .most_us = (uint32_t)min_u64(max_u64(most_us, lag.most_us), LEAT_ESTIMATE_UNKNOWN)};
 }

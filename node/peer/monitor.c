@@ -15,7 +15,7 @@ void monitor_forget(struct peer_table *peers, unsigned index)
 {
     struct monitor_peer *monitor = &peers->all[index].monitor;
     monitor->health = (struct leat_link_health){0};
-    monitor->meter = (struct leat_link_meter){0};
+    monitor->meter = monitor->detour = (struct leat_link_meter){0};
     monitor->is_counted = monitor->was_direct = false;
     monitor->report.heard_ns = 0;
 }

@@ -60,6 +60,8 @@ struct monitor_peer {
     uint32_t layer_sent, layer_lost;
     struct leat_link_health health;
     struct leat_link_meter meter;
+    struct leat_link_meter detour; /* the losses and the lag of what has taken a relay */
+    uint8_t counted_via;           /* the relay of the last tick */
     struct leat_estimate measured; /* the link, by this worker's samples */
     struct leat_estimate link;     /* and by the peer's too */
     struct leat_estimate way;      /* the route in use */

@@ -99,12 +99,19 @@ static void link_take_traffic(struct peer_table *peers, struct node_peer *peer)
     monitor->layer_sent = (uint32_t)layer->sent_total;
     monitor->layer_lost = (uint32_t)layer->lost_total;
     monitor->was_direct = peer->via == 0 && monitor->silent_ticks == 0;
+    bool is_relayed = peer->via != 0 && peer->via == monitor->counted_via;
+    monitor->counted_via = peer->via;
     uint32_t lag_us = microseconds(link_lag_ns(peers, layer, sent - lost));
-    if (is_direct && link_is_light(peers, peer, layer, sent - lost))
-        leat_meter_take_light_traffic(&monitor->meter, sent, lost, &limits);
+    if ((is_direct || is_relayed) && link_is_light(peers, peer, layer, sent - lost))
+        leat_meter_take_light_traffic(is_direct ? &monitor->meter : &monitor->detour, sent, lost,
+                                      &limits);
     lost = layer->window.bytes <= LEAT_HARMLESS_BYTES ? lost : 0;
     leat_meter_take_traffic(&monitor->meter, is_direct ? sent : 0, is_direct ? lost : 0,
                             is_direct && is_troubled ? lag_us : 0, &limits);
+    /* FT15: a relay's links looked sound while they were idle, and may have the same limit. */
+    is_troubled = leat_memory_holds(&monitor->detour.loss, limits.now_ns);
+    leat_meter_take_traffic(&monitor->detour, is_relayed ? sent : 0, is_relayed ? lost : 0,
+                            is_relayed && is_troubled ? lag_us : 0, &limits);
     /* An older peer does not return this worker's clock. */
     if (is_direct && peer->wire_version < LEAT_WIRE_VERSION_TIMES && layer->window.rtt.latest_ns)
         monitor_take_round_trip(peers, peer, layer->window.rtt.latest_ns, 0);

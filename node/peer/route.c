@@ -37,7 +37,9 @@ static struct route route_through(const struct peer_table *peers, const struct n
         way.most_us = (uint32_t)larger(way.most_us, LEAT_ESTIMATE_UNKNOWN);
     if (via != peer->via && ((relay->monitor.both | onward->both) & LEAT_TROUBLE_SUSPECT))
         way.is_troubled = true;
-    return (struct route){via, onward->hops + 1u, way};
+    /* FT15: its links looked sound while they were idle. */
+    struct leat_estimate loaded = leat_meter_under_load(&peer->monitor.detour, peers->env->now_ns);
+    return (struct route){via, onward->hops + 1u, leat_estimate_worse(way, loaded)};
 }
 
 /* Among relays that are alike, the present one stays, unless another has fewer hops. */

@@ -138,14 +138,15 @@ static void consider_leaving(struct remote_queries *queries, uint64_t now_ns)
     struct uplink *link = &queries->link;
     const struct remote_query *first = queries->first;
     bool is_unanswered = first && first->stream.has_ended;
+    /* This comes first, because the gateway reports the same deadline in other words. */
+    if (first && first->deadline_ns < now_ns && link->http)
+        uplink_fail(link, LEAT_EDEADLINE, "no answer came in time");
     if ((is_unanswered && is_lost(first)) || !has_open_streams(queries)) {
         uplink_heed_retirement(link);
         if (is_unanswered)
             uplink_fail(link, uplink_stream_error(&first->stream),
                         uplink_stream_why(&first->stream));
     }
-    if (first && first->deadline_ns < now_ns && link->http)
-        uplink_fail(link, LEAT_EDEADLINE, "no answer came in time");
 }
 
 /* In the first round, a gateway whose process is busy with a snapshot may refuse (SQ3). If no other

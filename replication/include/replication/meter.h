@@ -66,6 +66,8 @@ static inline uint32_t leat_meter_peak_us(const struct leat_link_meter *meter, u
 uint32_t leat_meter_loss_ppm(const struct leat_link_meter *meter);
 /* Bits of enum leat_link_trouble. */
 unsigned leat_meter_troubles(const struct leat_link_meter *meter, uint64_t now_ns);
+/* What leat_meter_take_traffic() alone has shown: the lag, and whether there were losses. */
+struct leat_estimate leat_meter_under_load(const struct leat_link_meter *meter, uint64_t now_ns);
 /* The round trip of one datagram at least, and of a train's unit at most. */
 struct leat_estimate leat_meter_estimate(const struct leat_link_meter *meter,
                                          const struct leat_link_health *health, uint64_t now_ns);
