@@ -89,14 +89,12 @@ static uint32_t losses_ppm(const struct leat_losses *losses)
                              : (uint32_t)min_u64(losses->lost * MILLION / losses->sent, MILLION);
 }
 
-/* A loss that is known lasts for as long as it is merely likely. It returns as easily while
- * the balancer waits. */
+/* A loss that is known lasts for as long as it is merely likely. */
 static void meter_judge_losses(struct leat_link_meter *meter, const struct leat_losses *losses,
                                const struct leat_meter_limits *limits)
 {
     if (losses_exceed(losses, LEAT_LOSS_TOLERANCE) ||
-        (leat_memory_holds(&meter->loss,
-                           limits->now_ns - min_u64(limits->now_ns, limits->memory_ns)) &&
+        (leat_memory_holds(&meter->loss, limits->now_ns) &&
          losses_ppm(losses) > MILLION / LEAT_LOSS_TOLERANCE))
         leat_memory_note(&meter->loss, limits->now_ns, limits->memory_ns);
 }

@@ -107,6 +107,23 @@ static void a_lossy_relay_replaces_only_a_slow_link(void **state)
     assert_true(relays_after(5));
 }
 
+static void a_detour_that_loses_under_load_ends(void **state)
+{
+    (void)state;
+    static struct leat_link layer;
+    struct node_peer *target = &peers.all[TARGET];
+    const struct leat_estimate link = target->monitor.link;
+    target->links[0].layer = &layer;
+    assert_true(relays_after(5));
+    for (unsigned tick = 0; tick < 2; tick++) {
+        layer.sent_total += 1000;
+        layer.lost_total += 200;
+        monitor_judge_link(&peers, TARGET);
+    }
+    target->monitor.link = link;
+    assert_false(relays_after(1));
+}
+
 static void a_cut_is_forgotten_when_both_ends_turn_out_to_be_client_nodes(void **state)
 {
     (void)state;
@@ -147,6 +164,7 @@ int main(void)
         cmocka_unit_test_setup(a_troubled_relay_serves_only_while_a_cut_lasts, setup),
         cmocka_unit_test_setup(a_long_detour_ends_with_each_outage, setup),
         cmocka_unit_test_setup(a_lossy_relay_replaces_only_a_slow_link, setup),
+        cmocka_unit_test_setup(a_detour_that_loses_under_load_ends, setup),
         cmocka_unit_test_setup(a_cut_is_forgotten_when_both_ends_turn_out_to_be_client_nodes,
                                setup),
         cmocka_unit_test_setup(a_slow_clock_still_measures_its_link, setup),
