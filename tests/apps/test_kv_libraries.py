@@ -75,7 +75,7 @@ def contend(library, cluster):
 def start_beside_unhealthy(library, cluster):
     """The first locker asks that gateway first. No client has used Sentinel before."""
     command = library(cluster)
-    gateways = start_gateways(cluster, "kv")
+    gateways = start_gateways(cluster, "kv", metrics=True)
     gateways[0].node.kill()
     wait_for(lambda: gateways[0].metric("healthy") == 0, "the gateway to be unhealthy")
     lockers = Lockers(cluster, command, gateways)
