@@ -19,7 +19,7 @@ from cluster import LEAT, PATIENCE, check, run_tests
 from control_relay import ATTEMPT_AT, Relay
 from members import MIB, add_client, ask, create, lead, next_address, private_bytes, run, settings, until
 from objects import HOST
-from sites import DONE, END, RANGE, READ, TAKE, Gate, Host, Link, Server, found, issue, security
+from sites import DONE, END, RANGE, READ, SERIAL, TAKE, Gate, Host, Link, Server, found, issue, security
 from test_backup import append, append_mib
 from test_backup_cut import has_first_segment, overtake
 from test_follow import flip
@@ -287,6 +287,14 @@ def withdrawn_authority(cluster):
     host.is_delayed("not signed by a CA")
 
 
+def renewed_certificate(cluster):
+    host = Host(cluster).follow(Server(found(cluster), "--pause", "1ms"), options=("--interval", "10ms"))
+    host.catch_up()
+    for more in range(1, 11):
+        issue(cluster.dir, cluster.uuid, 101, serial=SERIAL + more)
+        host.catch_up()
+
+
 def keys_are_updated(cluster):
     node, kinds = found(cluster), []
     with open(node.config, encoding="utf-8") as config:
@@ -384,6 +392,7 @@ TESTS = [
     ("sb11 a server accepts only the listed certificates", refused_followers, settings(1)),
     ("sb11 a follower refuses a removed or revoked server", refused_servers, settings(1)),
     ("sb11 a revoked server gives no frames", revoked_before_the_copy, settings(1)),
+    ("sb11 a host is ready with its next cuts after a renewal", renewed_certificate, settings(1)),
     ("sb11 a withdrawn CA ends the link", withdrawn_authority, settings(1)),
     ("a link gets new keys", keys_are_updated, settings(1)),
     ("sb12 each log comes from a node that has it", own_replicas, settings()),

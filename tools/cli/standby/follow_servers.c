@@ -91,7 +91,10 @@ static int server_connect(struct follower *follower, struct follow_server *serve
         return rc;
     if (message.head.kind != STANDBY_WELCOME)
         return standby_fail(link->error, LEAT_EPROTO, "it sent a message out of turn");
-    follower->state.stamp = link->stamp;
+    if (follower->state.stamp != link->stamp) { /* before a cut of this link can be seen */
+        follower->state.stamp = link->stamp;
+        standby_state_write(&follower->directory, &follower->state);
+    }
     server->is_follower = message.value != 0;
     server->cut_bytes = 0;
     link->silence_ns = STANDBY_SILENCE_NS;
@@ -122,6 +125,9 @@ static bool server_is_linked(struct follow_server *server)
 int follow_server_open(struct follower *follower, struct follow_server *server)
 {
     server->link.until_ns = follower->round_until_ns;
+    /* So a new cut proves that the present certificates are accepted. */
+    if (server->link.stamp != standby_credentials_stamp(follower->config))
+        standby_link_close(&server->link);
     if (server_is_linked(server))
         return LEAT_OK;
     if (standby_now_ns() < server->retry_ns)
