@@ -319,7 +319,26 @@ def wide_topic(cluster: Cluster) -> None:
         check(call("consumer_describe", *arguments, c_size_t(room)) == 0 and list(table).count(0) == room, f"{room}")
 
 
+def confirmed_ends(cluster):
+    """Full pipes hold both commands between the leader's answer and their last record."""
+    cluster.start()
+    one, two, three = cluster.nodes
+    data = (b"x" * 999 + b"\n") * 500
+    run(one, "topic", "create", "t", "--partitions", 1)
+    run(one, "append", "--quiet", "--topic", "t", data=data)
+    tails = [spawn(three, "tail", *words, "-n", 500) for words in (["t.0"], ["--topic", "t"])]
+    for tail in tails:
+        check(select.select([tail.stdout], [], [], 30 * PATIENCE)[0], "tail prints nothing")
+    one.kill()
+    two.kill()
+    until(lambda: all(log["leader"] == 0 for log in three.status()["logs"]), "node 3 to know no leader")
+    for tail in tails:
+        out, err = tail.communicate(timeout=30 * PATIENCE)
+        check((tail.returncode, len(out), len(err)) == (0, len(data), 0), f"{tail.args}: {tail.returncode}, {err}")
+
+
 TESTS = [
+    ("tail does not warn of a leader that is lost after it has confirmed the end", confirmed_ends, settings()),
     ("a bounded read goes on to the cut of a compaction", bounded_reads, settings(1)),
     ("only a reader that has missed a deletion must start over", missed_deletions, settings(1)),
     ("a reader at its own offset learns of a purged deletion", own_offsets, settings(1)),

@@ -162,16 +162,17 @@ static void tail_ask_end(const struct cli_common *common, struct tail_run *run)
     tail_end_await(common, run->client, run->log, run->level, &run->end);
 }
 
-/* Called when the reader first reaches the end. Says why records may be missing from the output. */
+/* Called when the reader first reaches the end. Says why records may be missing from the output.
+ * Without --follow, a leader has confirmed that end, or tail_end_check() fails. */
 static void tail_explain_end(const struct cli_common *common, struct tail_run *run)
 {
     char text[CLI_QUORUM_BYTES];
     struct leat_log_info info;
     if (run->end.is_short && !run->follow)
         return;
-    if ((leat_log_info(run->client, run->log, &info) == LEAT_OK && info.leader_node == 0 &&
-         cli_quorum_problem(common, run->log, text)) ||
-        cli_disk_stops_reads(common, run->log, text))
+    if (run->follow && ((leat_log_info(run->client, run->log, &info) == LEAT_OK &&
+                         info.leader_node == 0 && cli_quorum_problem(common, run->log, text)) ||
+                        cli_disk_stops_reads(common, run->log, text)))
         cli_warn(common, "newer records may be missing (%s)", text);
     if (!run->follow)
         cli_warn_if_restoring(common, &run->log, 1);

@@ -126,18 +126,24 @@ static int group_join(struct tail *tail, enum leat_from from)
     return CLI_OK;
 }
 
-static void warn_of_missing(const struct tail *tail)
+/* Says why the reader cannot be opened. */
+static void warn_of_leaders(const struct tail *tail)
 {
-    uint32_t logs[LEAT_TOPIC_PARTITIONS_MAX];
     char text[CLI_QUORUM_BYTES];
     for (uint32_t i = 0; i < leat_topic_partitions(tail->topic); i++) {
         struct leat_log_info info;
-        uint32_t log = logs[i] = leat_topic_log(tail->topic, i);
+        uint32_t log = leat_topic_log(tail->topic, i);
         if (leat_log_info(tail->client, log, &info) == LEAT_OK && info.leader_node == 0 &&
             cli_quorum_problem(tail->common, log, text))
-            cli_warn(tail->common, "newer records of partition %" PRIu32 " may be missing (%s)", i,
-                     text);
+            cli_warn(tail->common, "partition %" PRIu32 " cannot be read (%s)", i, text);
     }
+}
+
+static void warn_if_restoring(const struct tail *tail)
+{
+    uint32_t logs[LEAT_TOPIC_PARTITIONS_MAX];
+    for (uint32_t i = 0; i < leat_topic_partitions(tail->topic); i++)
+        logs[i] = leat_topic_log(tail->topic, i);
     cli_warn_if_restoring(tail->common, logs, leat_topic_partitions(tail->topic));
 }
 
@@ -176,7 +182,7 @@ static int reader_open(struct tail *tail)
                  : leat_topic_reader_open(tail->topic, from, start->value, tail->options->level,
                                           &tail->reader);
     if (rc == LEAT_EAGAIN)
-        warn_of_missing(tail);
+        warn_of_leaders(tail);
     if (rc != LEAT_OK)
         return tail_bookmarks_refused(saved, rc);
     return start->kind == CLI_START_LAST || start->kind == CLI_START_SKIP ? seek_by_count(tail)
@@ -457,7 +463,7 @@ static int read_all(struct tail *tail)
         cli_warn(tail->common, "other members read %" PRIu32 " of the %" PRIu32 " partitions",
                  others, count);
     else if (is_done && !tail->end.is_short)
-        warn_of_missing(tail);
+        warn_if_restoring(tail);
     int exit_code = tail->consumer || tail->group ? commit(tail, true) : CLI_OK;
     if (exit_code == CLI_OK && !tail->options->follow)
         exit_code = tail_end_check(tail->common, &tail->end);
