@@ -14,6 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/system/descriptors.h"
 #include "directories.h"
 #include "log.h"
 #include "node/node.h"
@@ -170,18 +171,14 @@ static int check_address(const struct promotion *promotion)
     const struct leat_config *config = promotion->config;
     const struct leat_config_node *own =
         &config->nodes[leat_config_node_index(config, config->node_id)];
-    if (config->net != LEAT_NET_UDP || own->host[0] != 0)
+    if (config->net != LEAT_NET_UDP || own->host[0] != 0 || leat_descriptors_can_bind(own->ipv4))
         return LEAT_OK;
-    const struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(own->ipv4)};
+    const char *reason = errno == EADDRNOTAVAIL ? "it is no address of this host" : strerror(errno);
     char text[INET_ADDRSTRLEN];
-    int descriptor = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0), rc = LEAT_OK;
-    if (descriptor < 0 || bind(descriptor, (const struct sockaddr *)&address, sizeof(address)) != 0)
-        rc = refuse(promotion, LEAT_ESYSTEM, "%s: the node could not use its ip, %s: %s",
-                    config->path, inet_ntop(AF_INET, &address.sin_addr, text, sizeof(text)),
-                    errno == EADDRNOTAVAIL ? "it is no address of this host" : strerror(errno));
-    if (descriptor >= 0)
-        close(descriptor);
-    return rc;
+    return refuse(promotion, LEAT_ESYSTEM, "%s: the node could not use its ip, %s: %s",
+                  config->path,
+                  inet_ntop(AF_INET, &(struct in_addr){htonl(own->ipv4)}, text, sizeof(text)),
+                  reason);
 }
 
 static int check_host(const struct promotion *promotion)

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/system/descriptors.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <stdatomic.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -46,4 +48,16 @@ uint32_t leat_descriptors_count(void)
     for (uint32_t fd = 0; fd < limit && fd < DESCRIPTORS_WANTED; fd++)
         count += fcntl((int)fd, F_GETFD) >= 0;
     return count;
+}
+
+bool leat_descriptors_can_bind(uint32_t ipv4)
+{
+    const struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(ipv4)};
+    int descriptor = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (descriptor < 0)
+        return false;
+    int rc = bind(descriptor, (const struct sockaddr *)&address, sizeof(address)), reason = errno;
+    close(descriptor);
+    errno = reason;
+    return rc == 0;
 }

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "doctor/doctor.h"
+#include "base/system/descriptors.h"
 #include "common/leat_view.h"
 
 #define ECHO_TRIES   3
@@ -189,12 +190,8 @@ static bool own_address(struct doctor *doctor, struct sockaddr_in *ret_address)
     char text[INET_ADDRSTRLEN];
     const char *name =
         name_of(&config->nodes[leat_config_node_index(config, config->node_id)], text);
-    int descriptor = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    bool is_own = descriptor >= 0 && resolve(name, ret_address) &&
-                  bind(descriptor, (const struct sockaddr *)ret_address, sizeof(*ret_address)) == 0;
-    if (descriptor >= 0)
-        close(descriptor);
-    if (is_own)
+    if (resolve(name, ret_address) &&
+        leat_descriptors_can_bind(ntohl(ret_address->sin_addr.s_addr)))
         return true;
     doctor_say(doctor, "path", DOCTOR_ERROR, "%s, of node %" PRIu32 ", is no address of this host",
                name, config->node_id);

@@ -2,6 +2,7 @@
 #ifndef LEAT_BASE_DESCRIPTORS_H
 #define LEAT_BASE_DESCRIPTORS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* Standard descriptors that are closed are opened the wrong way round: no file or socket of the
@@ -18,5 +19,8 @@ uint32_t leat_descriptors_limit(void);
 
 /* How many descriptors the process has open. */
 uint32_t leat_descriptors_count(void);
+
+/* Whether a socket can be bound to an IPv4 address, in host order. If not, errno says why. */
+bool leat_descriptors_can_bind(uint32_t ipv4);
 
 #endif
