@@ -175,10 +175,9 @@ static int check_address(const struct promotion *promotion)
         return LEAT_OK;
     const char *reason = errno == EADDRNOTAVAIL ? "it is no address of this host" : strerror(errno);
     char text[INET_ADDRSTRLEN];
-    return refuse(promotion, LEAT_ESYSTEM, "%s: the node could not use its ip, %s: %s",
-                  config->path,
-                  inet_ntop(AF_INET, &(struct in_addr){htonl(own->ipv4)}, text, sizeof(text)),
-                  reason);
+    return refuse(
+        promotion, LEAT_ESYSTEM, "%s: the node could not use its ip, %s: %s", config->path,
+        inet_ntop(AF_INET, &(struct in_addr){htonl(own->ipv4)}, text, sizeof(text)), reason);
 }
 
 static int check_host(const struct promotion *promotion)

@@ -181,8 +181,10 @@ static int reader_open(struct tail *tail)
                  ? leat_topic_reader_open_at(tail->topic, saved->all, saved->count, &tail->reader)
                  : leat_topic_reader_open(tail->topic, from, start->value, tail->options->level,
                                           &tail->reader);
-    if (rc == LEAT_EAGAIN)
+    if (rc == LEAT_EAGAIN) {
         warn_of_leaders(tail);
+        warn_if_restoring(tail);
+    }
     if (rc != LEAT_OK)
         return tail_bookmarks_refused(saved, rc);
     return start->kind == CLI_START_LAST || start->kind == CLI_START_SKIP ? seek_by_count(tail)
