@@ -7,6 +7,8 @@ import tempfile
 import time
 import traceback
 
+SLOW = set()
+
 
 class Skip(Exception):
     """Raised by a test that lacks something; says what."""
@@ -23,17 +25,18 @@ def named(test):
     return test if isinstance(test, tuple) else (test.__name__.replace("_", " "), test)
 
 
+def slow(test, is_slow=True):
+    """Keeps a test out of the short run, because it takes long, depends on timing or draws a fresh seed.
+    Takes the test or its name, and returns it."""
+    if is_slow:
+        SLOW.add(test if isinstance(test, str) else named(test)[0])
+    return test
+
+
 def of_stage(tests):
-    """By LEAT_TEST_STAGE: the tests that system/slow.txt lists ("slow"), the others ("short"), or all (not set)."""
+    """By LEAT_TEST_STAGE: the tests that slow() has marked ("slow"), the others ("short"), or all (not set)."""
     stage = os.environ.get("LEAT_TEST_STAGE")
-    if stage is None:
-        return tests
-    prefix = os.path.basename(sys.argv[0]) + ": "
-    with open(os.path.join(os.path.dirname(__file__), "system", "slow.txt"), encoding="utf-8") as file:
-        slow = {line.removeprefix(prefix).strip() for line in file if line.startswith(prefix)}
-    if unknown := slow - {named(test)[0] for test in tests}:
-        sys.exit(f"tests/system/slow.txt names tests that do not exist: {prefix}{sorted(unknown)}")
-    return [test for test in tests if (named(test)[0] in slow) == (stage == "slow")]
+    return [test for test in tests if not stage or (named(test)[0] in SLOW) == (stage == "slow")]
 
 
 def run_tests(tests, given=tempfile.TemporaryDirectory, lacking=None):

@@ -8,7 +8,7 @@ foreach name, suite : {'service': [], 'service_limit': [], 'gateway': [], 'gatew
     'kv': [], 'kv_backup': [], 'kv_features': [],
     'kv_clock': ['slow'], 'kv_failover': ['slow'], 'kv_history': ['slow'], 'kv_libraries': ['slow'],
     'kv_limits': ['slow'], 'kv_oracle': ['slow'], 'kv_sets': [], 'kv_forks': [], 'kv_retries': []}
-  foreach stage : slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']
+  foreach stage : slow_tests.contains('test_' + name + '.py') ? ['short', 'slow'] : ['short']
     test('apps ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
       depends: [apps_depends, leat_kv, example_counter] + {'kv_failover': [leat_sql], 'gateway_audit': [leat_sql, leat_kafka],
         'service_limit': [leat_sql, leat_kafka]}.get(name, []),
@@ -37,7 +37,7 @@ subdir('grpc')
 
 service_adder = executable('service_adder', 'adder.c', dependencies: service_dep)
 foreach name : ['guard', 'cli', 'backup', 'frames', 'channels']
-  foreach stage : slow_tests.contains('test_service_' + name + '.py: ') ? ['short', 'slow'] : ['short']
+  foreach stage : slow_tests.contains('test_service_' + name + '.py') ? ['short', 'slow'] : ['short']
     test('apps service_' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),
       depends: [kafka_depends, service_adder, service_echo, libleat.get_shared_lib()], env: apps_env + {'LEAT_TEST_STAGE': stage},
       protocol: 'tap', timeout: 600, priority: 5,

@@ -10,7 +10,7 @@ import sys
 
 from gateways import PATIENCE, Gateway, certificate, check, program, run_gateway_tests, start_gateways, wait_for
 from resp import Client, code_of, encode, expect
-from cluster import LEAT, Grant, library, must_run
+from cluster import LEAT, Grant, library, must_run, slow
 from test_metrics import full_pipe, get
 
 READ, APPEND = 1, 2
@@ -238,7 +238,7 @@ if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("options, readiness and a deleted log", test_options, {"count": 1}),
         ("users, TLS and grants", test_users, {}),
-        ("beyond loopback, groups, guessing and a new certificate", test_access, {"count": 1}),
+        (slow("beyond loopback, groups, guessing and a new certificate"), test_access, {"count": 1}),
         ("limits, back-pressure, metrics and a node's restart", test_limits, {"count": 1}),
         ("a gateway starts and stops while nobody reads its output", test_blocked_output, {"count": 1}),
     ]))

@@ -8,7 +8,7 @@ import threading
 
 from gateways import PATIENCE, Gateway, check, run_gateway_tests, start_gateways, wait_for
 from resp import Client, Error, code_of, encode, expect
-from cluster import LEAT, library, read_file
+from cluster import LEAT, library, read_file, slow
 
 SHORT_LEASE = f"{int(4000 * PATIENCE)}ms"
 
@@ -313,9 +313,9 @@ if __name__ == "__main__":
         ("commands, transactions, expiry, eviction and stock clients", test_commands, {}),
         ("a watch resumes on any gateway without gaps", test_watch, {}),
         ("locks, and leat lock", test_locks, {}),
-        ("no descendant outlives leat lock's lease", test_descendants, {"count": 1}),
-        ("a paused holder's late write is rejected", test_paused_holder, {}),
+        (slow("no descendant outlives leat lock's lease"), test_descendants, {"count": 1}),
+        (slow("a paused holder's late write is rejected"), test_paused_holder, {}),
         ("snapshots under writes, trimming and rebuilding", test_snapshots, {}),
-        ("gateways go on while their log moves", test_move, {}),
-        ("without a majority, nothing stale is served", test_no_majority, {}),
+        (slow("gateways go on while their log moves"), test_move, {}),
+        (slow("without a majority, nothing stale is served"), test_no_majority, {}),
     ]))

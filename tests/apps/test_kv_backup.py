@@ -12,6 +12,7 @@ from gateways import PATIENCE, Gateway, check, run_gateway_tests, start_gateways
 from resp import Client, expect
 from members import MIB, ask, create, refused, run, settings, spawn, until
 from test_backup import append_mib, remove, rows, stop_when, verify
+from tap import slow
 
 OFTEN = "--snapshot-bytes", str(MIB)
 KEYS = 200
@@ -131,7 +132,7 @@ def a_log_without_a_snapshot(cluster):
 
 
 sys.exit(run_gateway_tests([
-    ("snapshots between and during backups", snapshots_between_and_during_backups, settings(1)),
+    (slow("snapshots between and during backups"), snapshots_between_and_during_backups, settings(1)),
     ("a restored log is trimmed at its own positions", a_restored_log_is_trimmed_at_its_own_positions, settings(1)),
     ("a log without a snapshot fails backup, verify and restore", a_log_without_a_snapshot, settings(1)),
 ]))

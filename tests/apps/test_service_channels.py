@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from libleat import ADMIN, CALLER, READER, USERS, WAIT, Channel, acting_as, create_service, equal, lib, named, nodes
-from cluster import BUILD, Cluster, Node, check, run_tests, skip_unless_root
+from cluster import BUILD, Cluster, Node, check, run_tests, skip_unless_root, slow
 from members import add_client, run, until
 
 CALLERS, LISTENERS_PER_USER = 240, 32
@@ -191,7 +191,7 @@ def few_descriptors(cluster: Cluster) -> None:
 if __name__ == "__main__":
     sys.exit(run_tests([("sd5 grants and seals", grants_and_seals, nodes(1, more=USERS)),
                         ("many callers, full listeners and no descriptors", many_callers, nodes(1)),
-                        ("callers start together", callers_start_together, nodes(1)),
-                        ("a slow node has the whole timeout", a_slow_node_has_the_whole_timeout, nodes(1)),
-                        ("a full node has the whole timeout", a_full_node_has_the_whole_timeout, nodes(1)),
+                        (slow("callers start together"), callers_start_together, nodes(1)),
+                        (slow("a slow node has the whole timeout"), a_slow_node_has_the_whole_timeout, nodes(1)),
+                        (slow("a full node has the whole timeout"), a_full_node_has_the_whole_timeout, nodes(1)),
                         ("a node with few descriptors", few_descriptors, nodes(1))]))

@@ -11,7 +11,7 @@ from typing import Any
 from test_service_guard import ADMIN, CALLER, USERS, create
 from brokers import equal, nodes
 from cluster import (BUILD, LEVEL_1, PATIENCE, Cluster, Node, as_user, check, must_run, read_file,
-                     run_tests, skip_unless_root)
+                     run_tests, skip_unless_root, slow)
 from disks import Disks
 from fake_store import FakeStore
 from gateways import free_port
@@ -234,6 +234,6 @@ if __name__ == "__main__":
     SETTINGS = nodes(1, more=USERS + "quotas: {disk: 185MiB}\n")
     sys.exit(run_tests([*((test.__name__.replace("_", " "), test, SETTINGS)
                           for test in (a_service_lives, interrupted_changes_complete, faults_are_shown_and_mended,
-                                       a_stuck_process_and_a_loss, tiered_commands_replay,
-                                       a_full_disk_stalls_a_service)),
-                        ("users have rights and quotas", users_have_rights_and_quotas, LEVEL_1 | SETTINGS)]))
+                                       slow(a_stuck_process_and_a_loss), slow(tiered_commands_replay),
+                                       slow(a_full_disk_stalls_a_service))),
+                        (slow("users have rights and quotas"), users_have_rights_and_quotas, LEVEL_1 | SETTINGS)]))

@@ -8,7 +8,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "kafka"))
 from wire import Record, batch  # noqa: E402
 from brokers import Producer, equal, leat, nodes  # noqa: E402
-from cluster import Cluster, Node, as_user, check, run_tests, skip_unless_root  # noqa: E402
+from cluster import Cluster, Node, as_user, check, run_tests, skip_unless_root, slow  # noqa: E402
 from members import MIB, ask, lead, placement, refused, run, until  # noqa: E402
 from test_topics import records  # noqa: E402
 
@@ -127,6 +127,6 @@ if __name__ == "__main__":
     sys.exit(run_tests([("SV7, SV10: tags name their writer", tags_name_their_writer, nodes(3, more=USERS)),
                         ("SV12: foreign changes are refused", foreign_changes_are_refused, nodes(1)),
                         ("SV12: Kafka produces only plain commands", kafka_produces_only_plain_commands, nodes(1)),
-                        ("the control log keeps its last record", control_keeps_its_last_record, nodes(1)),
-                        ("the output stays beside its commands", output_stays_beside_its_commands,
+                        (slow("the control log keeps its last record"), control_keeps_its_last_record, nodes(1)),
+                        (slow("the output stays beside its commands"), output_stays_beside_its_commands,
                          nodes(5, balance_after="1s"))]))

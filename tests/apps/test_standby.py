@@ -8,7 +8,7 @@ from pathlib import Path
 
 sys.path += [str(Path(__file__).with_name(name)) for name in ("kafka", "service")]
 from brokers import Brokers, equal, nodes  # noqa: E402
-from cluster import PATIENCE, Cluster, Node, run_tests  # noqa: E402
+from cluster import PATIENCE, Cluster, Node, run_tests, slow  # noqa: E402
 from followers import Follower  # noqa: E402
 from gateways import Gateway  # noqa: E402
 from members import healthy, run  # noqa: E402
@@ -62,7 +62,7 @@ def a_disaster_with_a_service_and_a_kafka_group(cluster: Cluster) -> None:
 
 TESTS = [
     ("a disaster with a service and a Kafka group", a_disaster_with_a_service_and_a_kafka_group, nodes(1)),
-    ("a disaster with three nodes on each site", a_disaster_with_a_service_and_a_kafka_group, nodes(3)),
+    (slow("a disaster with three nodes on each site"), a_disaster_with_a_service_and_a_kafka_group, nodes(3)),
 ]
 
 if __name__ == "__main__":

@@ -102,5 +102,5 @@ def timer_passes_hold_their_budget(folder: str) -> None:
 
 if __name__ == "__main__":
     sys.exit(tap.run_tests([timer_passes_hold_their_budget] if sys.argv[3:] == ["many-logs"] else tap.of_stage([
-        the_timed_report_has_its_parts, an_append_and_an_idle_pass_hold_their_budgets,
+        the_timed_report_has_its_parts, tap.slow(an_append_and_an_idle_pass_hold_their_budgets),
         an_interrupted_run_leaves_nothing, bad_options_are_refused])))

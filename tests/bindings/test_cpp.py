@@ -11,7 +11,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/apps/service"))
 from rig import BUILD, PATIENCE, Service, library_environment, main, nodes, run  # noqa: E402
-from cluster import check, must_run  # noqa: E402
+from cluster import check, must_run, slow  # noqa: E402
 
 
 RELEASED = ROOT / "tests/compat/46ba8c5c/service"  # the headers of 0.5.0
@@ -107,4 +107,4 @@ def the_example_survives_bad_commands(cluster):
 
 if __name__ == "__main__":
     main((the_harness_finds_flaws, nodes(1)), (it_appends_reads_serves_and_calls, nodes(1)),
-         (snapshots_do_not_follow_the_locale, nodes(1)), (the_example_survives_bad_commands, nodes(1)))
+         (slow(snapshots_do_not_follow_the_locale), nodes(1)), (slow(the_example_survives_bad_commands), nodes(1)))

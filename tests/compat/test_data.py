@@ -12,7 +12,7 @@ from fixtures import (HERE, RELEASES, digest, leat, messages, read_log, record, 
 import make_format15
 import members
 import test_owners as owners
-from cluster import Cluster, Node, check, run_tests
+from cluster import Cluster, Node, check, run_tests, slow
 from objects import Keeper, Store
 from test_backup import records as restored_records
 from test_backup_cut import completions_restore
@@ -326,13 +326,14 @@ def arena4_opens(cluster: Cluster) -> None:
 def case(release, name, arenas, title):
     manifest = json.loads((release / f"{name}.json").read_text(encoding="utf-8"))
     test = partial(opens, release / f"{name}.tar.xz", manifest, arenas)
-    return f"{release.name}, {title}", test, manifest["settings"]
+    is_short = title == ("stopped cleanly" if release.name == "b7d519a" else "killed, with its arenas")
+    return slow(f"{release.name}, {title}", not is_short), test, manifest["settings"]
 
 
 sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("clean", False, "stopped cleanly"), ("killed", False, "killed, without its arenas"),
     ("killed", True, "killed, with its arenas"))] + [
-    *((f"{release.name} replaces a node", partial(replaces_a_node, release), members.settings())
+    *((slow(f"{release.name} replaces a node"), partial(replaces_a_node, release), members.settings())
       for release in RELEASES),
     ("a transaction that 0.2.0 split is found", split_is_found, members.settings(0)),
     ("backup format 1 restores", backup1_restores, members.settings(1)),
@@ -345,9 +346,9 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("a founding record opens", founding_record_opens, members.settings(0)),
     ("arena version 4 opens", arena4_opens, members.settings(0)),
     ("storage format 11 opens", format11_opens, members.settings(0)),
-    ("storage format 11's tiered log opens", format11_tier_opens, members.settings(0)),
+    (slow("storage format 11's tiered log opens"), format11_tier_opens, members.settings(0)),
     ("32 grants of storage format 13 stay", further_grants_open, members.settings(0)),
-    ("a client node of storage format 13 rejoins", client_node_opens, members.settings(0)),
+    (slow("a client node of storage format 13 rejoins"), client_node_opens, members.settings(0)),
     ("storage format 15 opens, and backup format 8 restores", format15_opens, make_format15.SETTINGS),
     ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc")),
     ("storage format 10 opens", format10_opens, members.settings(0))]))

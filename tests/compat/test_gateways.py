@@ -9,7 +9,7 @@ import gateway_data
 import keyspace_data
 import service_data
 from fixtures import HERE, leat, unpack, unpack_backup, verify
-from cluster import BUILD, check
+from cluster import BUILD, check, slow
 from gateways import Gateway, run_gateway_tests
 from resp import Client, expect
 from test_topics import records
@@ -96,4 +96,5 @@ sys.exit(run_gateway_tests([("storage format 13 opens", format13_opens, gateway_
                                service_data.SETTINGS) for path in sorted(HERE.glob("*/services.json")))] + [
     test for release in RELEASES for test in (
         (f"the gateways' data of {release.name} opens", partial(opens, release), gateway_data.SETTINGS),
-        (f"its backup by {release.name} restores", partial(restores, release), gateway_data.SETTINGS))]))
+        (slow(f"its backup by {release.name} restores", release.name != "4cd84a92"), partial(restores, release),
+         gateway_data.SETTINGS))]))

@@ -10,7 +10,7 @@ from pathlib import Path
 import commands
 import standby_data
 from fixtures import RELEASES, run
-from cluster import BUILD, LEATD, PATIENCE, check, run_tests
+from cluster import BUILD, LEATD, PATIENCE, check, run_tests, slow
 from members import settings
 
 ONE = {"count": 1, **commands.SETTINGS}
@@ -85,5 +85,6 @@ STANDBYS = [test for release in RELEASES if (release / "standby.json").exists() 
 sys.exit(run_tests(STANDBYS + [test for release in RELEASES for test in (
     (f"a program built for {release.name} runs", partial(program_runs, release, False), ONE),
     (f"a program built for {release.name} runs at the highest level", partial(program_runs, release, True), ONE),
-    (f"the command lines of {release.name} work", partial(commands_work, release), commands.SETTINGS),
+    (slow(f"the command lines of {release.name} work", release.name != "4cd84a92"), partial(commands_work, release),
+     commands.SETTINGS),
     (f"the configuration files of {release.name} work", partial(configurations_work, release), {"count": 1}))]))

@@ -130,6 +130,7 @@ CASES = [
 ]
 
 if __name__ == "__main__":
-    TESTS = [(" ".join([test.__name__, *(f"{key}={value}" for key, value in settings.items())]),
+    TESTS = [(tap.slow(" ".join([test.__name__, *(f"{key}={value}" for key, value in settings.items())]),
+                       (test, settings.get("port_mbit")) in ((stream, 25000), (catch_up, 25000), (incast, 1000))),
               functools.partial(test, **settings)) for test, settings in CASES]
     sys.exit(tap.run_tests([test for test in tap.of_stage(TESTS) if all(word in test[0] for word in sys.argv[1:])]))

@@ -24,7 +24,7 @@ import uuid
 sys.path.append(os.path.join(os.path.dirname(__file__), ".."))
 sys.path += sorted(map(os.path.dirname, glob.glob(os.path.join(os.path.dirname(__file__), "*", "folders.py"))))
 import tap
-from tap import Skip
+from tap import Skip, slow  # noqa: F401
 
 BUILD = os.environ.get("LEAT_BUILD", os.path.join(os.path.dirname(__file__), "..", "..", "build"))
 LEATD = os.path.join(os.environ.get("LEAT_NODES", BUILD), "tools", "leatd")  # of a sanitized build: tools/test.sh

@@ -17,6 +17,7 @@ import h2.connection
 import h2.events
 from remote import (PATIENCE, SECOND, WAIT, Code, Gateway, Remote, Service, add_user, allow, basic, certificate, check,
                     command, fails, main, pb, same, served, until)
+from tap import slow
 
 IS_SANITIZED = "LEAT_GATEWAYS" in os.environ
 CANCEL, CALM = 8, 11  # HTTP/2's errors; the latter is ENHANCE_YOUR_CALM
@@ -369,9 +370,11 @@ def idle_sessions_over_tls_are_small(cluster):
 
 
 if __name__ == "__main__":
-    main(bad_requests_get_a_status, floods_end_their_connection, wrong_passwords_wait_behind_other_addresses,
-         slow_clients_are_bounded, one_login_does_not_fill_the_queue, sessions_and_services_are_limited,
-         dropped_streams_count_against_their_user, idle_sessions_are_small, idle_sessions_over_tls_are_small,
-         no_reset_follows_the_last_response, reopened_services_reuse_their_memory,
+    main(bad_requests_get_a_status, slow(floods_end_their_connection),
+         slow(wrong_passwords_wait_behind_other_addresses),
+         slow(slow_clients_are_bounded), slow(one_login_does_not_fill_the_queue), sessions_and_services_are_limited,
+         slow(dropped_streams_count_against_their_user), slow(idle_sessions_are_small),
+         slow(idle_sessions_over_tls_are_small),
+         no_reset_follows_the_last_response, slow(reopened_services_reuse_their_memory),
          cancellations_never_repeat_a_call, invited_bytes_are_never_refused, a_slow_reader_keeps_its_stream,
          a_full_gateway_says_so)

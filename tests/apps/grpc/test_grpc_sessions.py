@@ -6,6 +6,7 @@ from typing import Any
 
 from remote import (PATIENCE, SECOND, Code, Gateway, Remote, Service, Shared, allow, check, command, fails, main, nodes,
                     pb, run, same, served, store_users, until)
+from tap import slow
 
 EINVAL, ETOOBIG, ENOLOG, ENOSESSION, ESESSIONS, EVERSION = -1, -3, -4, -8, -9, -16
 ENOTFOUND, EFENCEDOUT, EACCESS, EPERM = -32, -37, -45, -14
@@ -252,6 +253,6 @@ def an_old_service_closes_only_the_slot(cluster: Any) -> None:
 
 
 if __name__ == "__main__":
-    main(sessions_share_a_stream, a_slow_session_delays_no_other, one_request_keeps_all_sessions_alive,
-         each_session_has_its_login, a_token_resumes_only_its_session, a_thousand_logins_resume_without_a_hash,
+    main(sessions_share_a_stream, slow(a_slow_session_delays_no_other), one_request_keeps_all_sessions_alive,
+         each_session_has_its_login, a_token_resumes_only_its_session, slow(a_thousand_logins_resume_without_a_hash),
          a_resume_waits_behind_a_backlog, (an_old_service_closes_only_the_slot, nodes(1) | {"feature_level": 6}))

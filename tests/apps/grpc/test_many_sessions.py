@@ -12,6 +12,7 @@ from remote import WAIT, Gateway, Remote, Service, Shared, check, main, nodes, s
 from rig import ask
 from test_service_counts import serve, within
 from traders import Traders
+from tap import slow
 
 SESSIONS = 1000
 ESESSIONS = -9
@@ -196,7 +197,7 @@ def so_do_logins_with_real_hashes(cluster):
 
 if __name__ == "__main__":
     main(*((test, nodes(3 if test is a_remote_call_takes_few_system_calls else 1) | {"idle": "block"}) for test in (
-        a_further_session_costs_no_thread_descriptor_or_frame, a_remote_call_takes_few_system_calls,
+        a_further_session_costs_no_thread_descriptor_or_frame, slow(a_remote_call_takes_few_system_calls),
         a_slow_or_absent_program_delays_no_session, sessions_share_a_ring, an_idle_caller_wakes_only_for_its_keepalive,
         sessions_replace_their_copies_on_a_dead_stream, a_thousand_logins_lose_their_gateway_under_load,
-        so_do_logins_with_real_hashes)))
+        slow(so_do_logins_with_real_hashes))))

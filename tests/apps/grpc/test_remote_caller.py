@@ -14,6 +14,7 @@ from remote import (Code, Gateway, Remote, Service, allow, certificate, check, f
 from gateways import free_port, program
 from rig import HOUR_MS, PATIENCE, WAIT_MS, Tally, run
 from many_sessions import each_has_its_own_login
+from tap import slow
 
 BOM = b"\xef\xbb\xbf"
 PING = 6  # HTTP/2's type of frame
@@ -319,7 +320,8 @@ def mistakes_are_explained(cluster):
 
 
 def in_language(language):
-    return f"calls survive gateways in {language}", lambda cluster: calls_survive_gateways(cluster, language), nodes(1)
+    name = slow(f"calls survive gateways in {language}", language not in ("c", "go"))
+    return name, lambda cluster: calls_survive_gateways(cluster, language), nodes(1)
 
 
 if __name__ == "__main__":
@@ -329,5 +331,5 @@ if __name__ == "__main__":
                           a_query_ends_only_one_process, a_query_outlives_one_gateway_but_not_two,
                           pipelined_queries_wait_for_room,
                           a_query_survives_a_retired_connection, a_gateway_that_hangs_behind_a_proxy_is_left,
-                          mistakes_are_explained, files_may_have_a_mark_and_crlf)]
+                          mistakes_are_explained, slow(files_may_have_a_mark_and_crlf))]
     sys.exit(run_gateway_tests([*TESTS, *map(in_language, ("c", "go", "java", "python", "rust"))]))

@@ -9,7 +9,7 @@ from contextlib import closing
 from wire import ROOT
 from brokers import Producer, equal, leat, nodes
 from gateways import run_gateway_tests
-from cluster import CALM, Cluster
+from cluster import CALM, Cluster, slow
 from control_relay import Relay
 from members import ask, lead, run, until
 from test_recover import lose, recover_all
@@ -142,12 +142,14 @@ def until_keeps_commits(cluster):
 
 TESTS = [
     ("bk7 a cut lies between two markers", a_missing_marker, nodes() | CALM),
-    ("bk7 a commit stays whole after a recovery", lambda cluster: after_a_recovery(cluster, True), nodes() | CALM),
-    ("bk7 an abort stays whole after a recovery", lambda cluster: after_a_recovery(cluster, False), nodes() | CALM),
+    (slow("bk7 a commit stays whole after a recovery"), lambda cluster: after_a_recovery(cluster, True),
+     nodes() | CALM),
+    (slow("bk7 an abort stays whole after a recovery"), lambda cluster: after_a_recovery(cluster, False),
+     nodes() | CALM),
     ("bk7 an open transaction never joins a later one", an_open_transaction, nodes(1)),
-    ("the same after a run without a cut", lambda cluster: an_open_transaction(cluster, True), nodes(1)),
+    (slow("the same after a run without a cut"), lambda cluster: an_open_transaction(cluster, True), nodes(1)),
     ("the decisions of backup format 5 restore", format_5, nodes(1)),
-    ("--until keeps every commit whose records it has", until_keeps_commits, nodes(1)),
+    (slow("--until keeps every commit whose records it has"), until_keeps_commits, nodes(1)),
 ]
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from wire import Record, gzipped, unbatch
 from brokers import EARLIEST, check, equal, leat, nodes
-from cluster import LEAT, Cluster, Node, must_run
+from cluster import LEAT, Cluster, Node, must_run, slow
 from gateways import run_gateway_tests
 from members import ask, healthy, lead, refused, run, until
 from promotions import following, found
@@ -127,4 +127,4 @@ if __name__ == "__main__":
         (tr1_native_readers_get_no_record_that_kafka_has_deleted, nodes(1)),
         (tr1_holds_for_a_compacted_topic, nodes(1)),
         (kf8_a_deletion_in_the_state_reaches_the_log, nodes(1) | {"feature_level": 7}),
-        (tr1_outlasts_segments_restarts_and_a_promotion, nodes(3)))]))
+        (slow(tr1_outlasts_segments_restarts_and_a_promotion), nodes(3)))]))

@@ -9,7 +9,7 @@ import urllib.request
 from wire import ROOT
 from brokers import equal, leat, nodes
 from gateways import Gateway, free_port, run_gateway_tests
-from cluster import BUILD, CALM, as_user, check, must_run, read_file, skip_unless_root
+from cluster import BUILD, CALM, as_user, check, must_run, read_file, skip_unless_root, slow
 from members import ask, move, run, until
 
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -158,7 +158,7 @@ def another_user_is_told(cluster):
 
 TESTS = [
     ("every lag is listed, and one keeper reports it", every_lag_is_shown_once, nodes() | CALM),
-    ("trimmed records are no lag, and a stopped node makes it unknown", trimmed_records_and_a_stopped_node,
+    (slow("trimmed records are no lag, and a stopped node makes it unknown"), trimmed_records_and_a_stopped_node,
      nodes() | CALM),
     ("the dashboard names metrics that the gateways have", the_dashboard_names_what_gateways_have, nodes(1)),
     ("a user who may not read kafka-state is told", another_user_is_told, nodes(1, more="clients: {uids: [1001]}\n")),

@@ -15,6 +15,7 @@ from test_protocol import Member, alter, setting
 from test_readers import overtake
 from test_recover import lose, recover_all
 from test_topics import records
+from tap import slow
 
 TESTS = []
 
@@ -208,6 +209,7 @@ def kf12_a_stalled_node_holds_up_only_those_who_need_it(cluster):
 
 
 @test(3)
+@slow
 def kf1_a_stalled_batch_does_not_follow_its_retry(cluster):
     brokers = leat(cluster)
     old, who = brokers.topic(), brokers.idempotent()
@@ -223,6 +225,7 @@ def kf1_a_stalled_batch_does_not_follow_its_retry(cluster):
 
 
 @test(3)
+@slow
 def kf5_a_lagging_gateway_gives_no_stale_answer(cluster):
     brokers = leat(cluster)
     old = brokers.topic()
@@ -242,6 +245,7 @@ def kf5_a_lagging_gateway_gives_no_stale_answer(cluster):
 
 
 @test(3)
+@slow
 def kf15_a_paused_gateway_drops_its_connections_and_its_group_goes_on(cluster):
     brokers = leat(cluster, lease_ms=int(2000 * PATIENCE))
     topic, producer, member = brokers.topic().topic, Producer(brokers, "same"), Member(brokers, "same")

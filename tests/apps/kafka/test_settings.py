@@ -10,6 +10,7 @@ from gateways import check, run_gateway_tests
 from members import MIB, ask, replicas, run, until
 from test_compaction import keeper
 from test_protocol import alter, setting
+from tap import slow
 
 # Every topic setting of Kafka 3 and 4, with a value that Leat accepts. test_migration.py checks the names.
 SETTINGS = dict(pair.split("=") for pair in """
@@ -139,7 +140,7 @@ def kf19_a_refused_topic_is_not_created_automatically(cluster: Cluster) -> None:
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([(test.__name__.replace("_", " "), test, arguments) for test, arguments in (
         (every_setting_reads_back, nodes(1)), (compaction_has_its_limits, nodes(1)),
-        (a_compacted_topics_size_counts_compressed_bytes, nodes(1)),
-        (an_accepted_message_size_is_true, nodes(1) | {"window": "32MiB", "arena": "128MiB"}),
+        (slow(a_compacted_topics_size_counts_compressed_bytes), nodes(1)),
+        (slow(an_accepted_message_size_is_true), nodes(1) | {"window": "32MiB", "arena": "128MiB"}),
         (what_is_met_in_part_gets_a_warning, nodes(3)),
-        (kf19_a_refused_topic_is_not_created_automatically, nodes(3)))]))
+        (slow(kf19_a_refused_topic_is_not_created_automatically), nodes(3)))]))

@@ -19,7 +19,7 @@ foreach name : ['budgets', 'callers', 'containment', 'debugger', 'failover', 'fa
 endforeach
 
 foreach name : ['direct', 'events', 'queries', 'unit']
-  foreach stage : slow_tests.contains('test_service_' + name + '.py: ') ? ['short', 'slow'] : ['short']
+  foreach stage : slow_tests.contains('test_service_' + name + '.py') ? ['short', 'slow'] : ['short']
     test('service ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),
       depends: tally_depends, env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 600, priority: 5,
       suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))

@@ -5,7 +5,7 @@ import re
 from pathlib import Path
 
 from rig import Service, check, main, nodes, run, same
-from cluster import wait_for
+from cluster import slow, wait_for
 from members import MIB
 
 MEMORY_BUDGET = 64 * MIB
@@ -71,5 +71,5 @@ def an_idle_service_writes_little(cluster):
 
 
 if __name__ == "__main__":
-    main(*((test, nodes(1)) for test in (a_snapshot_needs_little_memory, a_snapshot_of_1_gib_needs_no_more,
-                                         a_snapshot_goes_to_the_chosen_directory, an_idle_service_writes_little)))
+    main(*((test, nodes(1)) for test in (a_snapshot_needs_little_memory, slow(a_snapshot_of_1_gib_needs_no_more),
+                                         a_snapshot_goes_to_the_chosen_directory, slow(an_idle_service_writes_little))))

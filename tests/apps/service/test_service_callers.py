@@ -10,6 +10,7 @@ from pathlib import Path
 from rig import WAIT_MS, Service, check, main, nodes, python_binding, run, same, until
 import links
 from members import MIB, add_client, ask
+from tap import slow
 
 CALLERS = 240
 SECONDS = WAIT_MS / 1000
@@ -94,5 +95,5 @@ def a_client_node_tells_of_an_outage(cluster):
 
 if __name__ == "__main__":
     links.enter_namespace()
-    main((an_operator_has_240_callers, nodes(1)), (an_idle_caller_holds_1_mib, nodes(1)),
-         (a_client_node_tells_of_an_outage, nodes(1)))
+    main((slow(an_operator_has_240_callers), nodes(1)), (an_idle_caller_holds_1_mib, nodes(1)),
+         (slow(a_client_node_tells_of_an_outage), nodes(1)))

@@ -3,7 +3,7 @@
 import contextlib
 
 from rig import WAIT_MS, Service, check, main, nodes, python_binding, run, same, until
-from cluster import skip_unless_root
+from cluster import skip_unless_root, slow
 from disks import Disk
 from members import MIB, healthy, refused, spawn
 
@@ -177,7 +177,8 @@ def a_service_takes_the_step_to_format_2(cluster):
 
 if __name__ == "__main__":
     main(*((test, nodes(1)) for test in (
-        sc2_a_wrong_build_stops_alone, sc3_a_fatal_snapshot_spares_the_last_process,
-        sc3_a_suspect_snapshot_is_loaded_last, sc3_a_backup_during_a_snapshot_shows_no_death,
-        sc3_sigterm_casts_no_suspicion, sc5_a_snapshot_is_due_by_age, sc6_a_forced_trim_frees_a_full_disk,
-        an_overdue_timer_is_unhealthy, an_operator_lists_and_closes_sessions, a_service_takes_the_step_to_format_2)))
+        slow(sc2_a_wrong_build_stops_alone), slow(sc3_a_fatal_snapshot_spares_the_last_process),
+        slow(sc3_a_suspect_snapshot_is_loaded_last), slow(sc3_a_backup_during_a_snapshot_shows_no_death),
+        sc3_sigterm_casts_no_suspicion, sc5_a_snapshot_is_due_by_age, slow(sc6_a_forced_trim_frees_a_full_disk),
+        slow(an_overdue_timer_is_unhealthy), an_operator_lists_and_closes_sessions,
+        a_service_takes_the_step_to_format_2)))

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from mixed_runs import MixedRuns
 from rig import BUILD, PATIENCE, Service, ask, check, main, nodes, same
+from tap import slow
 
 ECHO = Path(BUILD, "tests/apps/service/echo")
 CALLS, BYTES, KEY_BYTES, SESSIONS = 100_000, 64, 8, 4096
@@ -208,8 +209,8 @@ def a_lone_caller_sets_few_timers(cluster):
 
 if __name__ == "__main__":
     main(*((test, nodes(1) | {"idle": "block"}) for test in (
-        a_call_logs_few_bytes, a_call_takes_few_instructions, a_remote_call_takes_few_instructions,
-        a_call_among_1000_sessions_takes_few_instructions, idle_remote_sessions_do_not_slow_a_call,
+        a_call_logs_few_bytes, slow(a_call_takes_few_instructions), a_remote_call_takes_few_instructions,
+        slow(a_call_among_1000_sessions_takes_few_instructions), idle_remote_sessions_do_not_slow_a_call,
         a_caller_among_128_sleeps_once_for_a_call, a_lone_caller_sleeps_once_for_a_call,
         a_lone_caller_sets_few_timers, measuring_a_run_takes_few_instructions,
         measuring_1000_sessions_takes_little, measuring_a_lone_call_takes_little)))

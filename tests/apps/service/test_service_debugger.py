@@ -9,7 +9,7 @@ import subprocess
 from collections.abc import Iterator
 
 from rig import PATIENCE, Service, check, library_environment, main, nodes, program, run, same
-from cluster import LEAT, Cluster
+from cluster import LEAT, Cluster, slow
 
 WAIT = 60 * PATIENCE
 INTERRUPTED = 130
@@ -76,4 +76,4 @@ def the_node_of_a_backup_outlives_ctrl_c(cluster: Cluster) -> None:
 
 
 if __name__ == "__main__":
-    main((only_the_program_decides_about_ctrl_c, nodes(1)), (the_node_of_a_backup_outlives_ctrl_c, nodes(1)))
+    main((only_the_program_decides_about_ctrl_c, nodes(1)), (slow(the_node_of_a_backup_outlives_ctrl_c), nodes(1)))

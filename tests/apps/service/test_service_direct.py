@@ -6,6 +6,7 @@ import os
 from rig import DIGEST, REPLY, RING_BEGIN, RING_END, Service, main, nodes, same, until, words
 from test_service_budgets import memory
 from test_service_counts import call, serve, start
+from tap import slow
 
 IS_SANITIZED = "LEAT_GATEWAYS" in os.environ
 
@@ -112,5 +113,5 @@ if __name__ == "__main__":
     main((replies_outlive_the_local_process, nodes()),
          *((test, nodes(1)) for test in (replies_can_be_larger_than_the_ring, a_replay_finds_a_wrong_direct_reply,
                                          an_answered_call_is_not_skipped, format_1_logs_the_replies,
-                                         a_process_frees_acknowledged_replies, a_quiet_process_frees_its_outbox,
+                                         slow(a_process_frees_acknowledged_replies), a_quiet_process_frees_its_outbox,
                                          a_forked_child_cannot_join_a_run)))

@@ -8,6 +8,7 @@ from rig import TICK, Service, ask, check, main, nodes, publisher_of, run, same,
 from binding import ROOT, built, library_environment
 from links import cut, enter_namespace, mend
 from members import by_id, lead, placement
+from tap import slow
 
 
 def sv3_a_paused_publisher_repeats_nothing(cluster):
@@ -123,6 +124,7 @@ def the_manuals_counter_survives_its_leader(cluster):
 if __name__ == "__main__":
     enter_namespace()
     main((sv3_a_paused_publisher_repeats_nothing, nodes(1)), (sv2_a_timer_fires_once_on_a_quiet_log, nodes(1)),
-         (a_slow_process_holds_up_nobody, nodes(1)), (a_process_that_is_cut_off_reads_nothing_stale, nodes()),
-         (all_nodes_lose_power_under_calls, nodes()), (replicas_move_and_the_service_is_removed, nodes()),
+         (slow(a_slow_process_holds_up_nobody), nodes(1)),
+         (slow(a_process_that_is_cut_off_reads_nothing_stale), nodes()),
+         (slow(all_nodes_lose_power_under_calls), nodes()), (slow(replicas_move_and_the_service_is_removed), nodes()),
          (the_manuals_counter_survives_its_leader, nodes()))

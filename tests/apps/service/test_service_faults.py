@@ -8,6 +8,7 @@ from members import spawn
 
 sys.path.append(str(ROOT / "tests/chaos"))
 from faultcalls import FaultCalls  # noqa: E402
+from tap import slow  # noqa: E402
 
 
 def sv4_the_wall_clock_halts_every_process(cluster):
@@ -145,6 +146,6 @@ def a_crash_loop_is_unhealthy(cluster):
 if __name__ == "__main__":
     main(*((test, nodes(1)) for test in (
         sv4_the_wall_clock_halts_every_process, sv10_a_version_holds_from_one_offset,
-        sv11_a_failed_command_is_named_and_skipped, a_skipped_timer_spares_its_record,
-        inputs_that_kill_are_named_and_skipped, the_clock_of_the_tool_hides_no_process,
-        a_failed_resume_publishes_nothing, a_crash_loop_is_unhealthy)))
+        sv11_a_failed_command_is_named_and_skipped, slow(a_skipped_timer_spares_its_record),
+        inputs_that_kill_are_named_and_skipped, slow(the_clock_of_the_tool_hides_no_process),
+        slow(a_failed_resume_publishes_nothing), slow(a_crash_loop_is_unhealthy))))

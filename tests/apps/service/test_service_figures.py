@@ -11,6 +11,7 @@ from rig import KEEPALIVE, Service, ask, check, main, nodes, run, same, until
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "system/tools"))
 from test_top import Terminal, browse, serve  # noqa: E402
+from tap import slow  # noqa: E402
 
 MS = 10 ** 6
 
@@ -135,7 +136,7 @@ def a_row_shows_its_worst_state(cluster):
 
 
 if __name__ == "__main__":
-    main(*((test, nodes(1)) for test in (commands_and_rejections_are_counted, a_backlog_saturates_and_lags,
-                                         a_short_lag_is_true, the_calls_of_1000_remote_sessions_count,
-                                         format_1_has_no_figures, both_views_of_top_have_them)),
-         (a_row_shows_its_worst_state, nodes(3)))
+    main(*((test, nodes(1)) for test in (commands_and_rejections_are_counted, slow(a_backlog_saturates_and_lags),
+                                         slow(a_short_lag_is_true), slow(the_calls_of_1000_remote_sessions_count),
+                                         slow(format_1_has_no_figures), slow(both_views_of_top_have_them))),
+         (slow(a_row_shows_its_worst_state), nodes(3)))

@@ -9,6 +9,7 @@ from mixed_runs import GATEWAY, OPEN_REMOTE, MixedRuns
 from rig import (CALL, KEEPALIVE, PATIENCE, Service, as_user, check, library_environment, main, nodes, program,
                  run, same, until)
 from members import on_terminal, spawn
+from tap import slow
 
 OTHER = 4242
 HOSTILE = "é\x1b[2J\x9b\r\n9 \" -> \"x\\"
@@ -170,5 +171,6 @@ def a_snapshot_names_the_user_of_a_trimmed_opening(cluster):
 
 if __name__ == "__main__":
     main(*((test, nodes(1, more=f"clients: {{uids: [{OTHER}]}}\n")) for test in (
-        it_lists_calls_and_replay_adds_direct_replies, it_tells_calls_that_got_no_reply,
-        a_remote_caller_has_its_own_uid, void_output_is_no_reply, a_snapshot_names_the_user_of_a_trimmed_opening)))
+        it_lists_calls_and_replay_adds_direct_replies, slow(it_tells_calls_that_got_no_reply),
+        slow(a_remote_caller_has_its_own_uid), slow(void_output_is_no_reply),
+        slow(a_snapshot_names_the_user_of_a_trimmed_opening))))

@@ -3,6 +3,7 @@
 import random
 
 from rig import Tally, main, nodes, same
+from tap import slow
 
 MS = 10 ** 6
 
@@ -40,4 +41,4 @@ def the_table_of_sessions_fills(cluster):
 
 
 if __name__ == "__main__":
-    main((sv2_timers_match_a_model, nodes(1)), (the_table_of_sessions_fills, nodes(1)))
+    main((sv2_timers_match_a_model, nodes(1)), (slow(the_table_of_sessions_fills), nodes(1)))

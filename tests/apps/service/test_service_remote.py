@@ -13,7 +13,7 @@ from gateways import Gateway, run_gateway_tests  # noqa: E402
 from rig import BUILD, PATIENCE, Service, ask, check, nodes, refused, run, same, until  # noqa: E402
 from brokers import leat, one, only  # noqa: E402
 from clients import connect, error_of, new_database, rows  # noqa: E402
-from cluster import as_user, skip_unless_root  # noqa: E402
+from cluster import as_user, skip_unless_root, slow  # noqa: E402
 from resp import Client, code_of  # noqa: E402
 from test_logins import acls, login  # noqa: E402
 from wire import batch  # noqa: E402
@@ -160,7 +160,7 @@ def a_service_has_32_grants(cluster):
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("SN3: idle sessions are cheap", idle_sessions_are_cheap, nodes(1)),
-        ("SN1: invoke gives nothing through other gateways", invoke_gives_nothing_else, nodes(1)),
+        (slow("SN1: invoke gives nothing through other gateways"), invoke_gives_nothing_else, nodes(1)),
         ("a service has 32 grants", a_service_has_32_grants, nodes(1, more=f"clients: {{uids: [{CALLER}]}}\n")),
         ("SN1: invoke is kept, and gives nothing locally", invoke_is_kept_and_gives_nothing_locally,
          nodes(1, more=f"clients: {{uids: [{INVOKER}, {CALLER}]}}\n") | {"feature_level": 6})]))

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from rig import Service, ask, check, main, nodes, run, same, until
 from binding import ROOT
-from cluster import Cluster
+from cluster import Cluster, slow
 
 sys.path += [str(ROOT / "tests/compat"), str(ROOT / "tests/apps/kafka")]
 from brokers import leat  # noqa: E402
@@ -111,4 +111,4 @@ def backups_under_a_load_of_runs(cluster: Cluster) -> None:
 
 if __name__ == "__main__":
     main((storage_format_14_opens, SETTINGS), (backup_format_7_restores, nodes(1) | {"feature_level": 6}),
-         (a_restored_service_has_no_process, nodes(1)), (backups_under_a_load_of_runs, nodes()))
+         (a_restored_service_has_no_process, nodes(1)), (slow(backups_under_a_load_of_runs), nodes()))

@@ -7,7 +7,7 @@ from unittest import mock
 from mixed_runs import MixedRuns
 from rig import CALL, CLOSE, OPEN, VERSION, Service, Tally, as_user, check, main, nodes, python_binding
 from rig import run, same, until
-from cluster import skip_unless_root
+from cluster import skip_unless_root, slow
 
 USER = 65531
 HOUR_NS = 3600 * 10 ** 9
@@ -93,6 +93,6 @@ def health_reports_a_service_without_room_for_a_session(cluster):
 if __name__ == "__main__":
     main((sv7_a_number_counts_once, nodes(1)),
          (sv7_sv10_records_of_another_user_are_void, nodes(1, more=f"clients: {{uids: [{USER}]}}\n")),
-         (sv7_only_a_silent_caller_expires, nodes(1)), (sv7_an_outage_ends_no_session, nodes(1)),
+         (sv7_only_a_silent_caller_expires, nodes(1)), (slow(sv7_an_outage_ends_no_session), nodes(1)),
          (the_environment_lengthens_a_sessions_timeout, nodes(1)),
          (health_reports_a_service_without_room_for_a_session, nodes(1)))

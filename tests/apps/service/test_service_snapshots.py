@@ -9,6 +9,7 @@ from members import healthy, move, spawn
 sys.path.append(str(ROOT / "tests/compat"))
 from fixtures import HERE, unpack  # noqa: E402
 from make_service import SETTINGS  # noqa: E402
+from tap import slow  # noqa: E402
 
 
 def fill(caller, mebibytes):
@@ -114,6 +115,6 @@ def format_2_opens(cluster):
 
 
 if __name__ == "__main__":
-    main((sv5_a_standby_takes_the_snapshot, nodes(1)), (sv5_a_snapshot_waits_for_its_output, nodes()),
-         (sv6_commands_outlive_snapshots_that_do_not_load, nodes(1)), (a_faulty_snapshot_is_discarded, nodes(1)),
+    main((slow(sv5_a_standby_takes_the_snapshot), nodes(1)), (slow(sv5_a_snapshot_waits_for_its_output), nodes()),
+         (slow(sv6_commands_outlive_snapshots_that_do_not_load), nodes(1)), (a_faulty_snapshot_is_discarded, nodes(1)),
          (a_failed_snapshot_stops_nothing, nodes(1)), (format_1_opens, SETTINGS), (format_2_opens, SETTINGS))

@@ -15,6 +15,7 @@ import pymysql
 from clients import HERE, Native, connect, equal, error_of, mariadb, new_database, rows
 from gateways import PATIENCE, Gateway, certificate, check, run_gateway_tests, start_gateways, wait_for
 from oracle import Client
+from tap import slow
 
 ENDLESS = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) "
 
@@ -389,13 +390,13 @@ if __name__ == "__main__":
         ("transactions are serializable across gateways", transactions, {}),
         ("AUTO_INCREMENT values stay used after a disconnect and error 1213", auto_increment, {"count": 1}),
         ("a transaction does not outlive its database", dropped_database, {}),
-        ("without a majority nothing is acknowledged or shown", no_majority, {}),
-        ("limits of size, memory and time", limits, {"count": 1}),
+        (slow("without a majority nothing is acknowledged or shown"), no_majority, {}),
+        (slow("limits of size, memory and time"), limits, {"count": 1}),
         ("users, TLS and grants", users, {"count": 1}),
-        ("a connection changes its user", change_user, {"count": 1}),
+        (slow("a connection changes its user"), change_user, {"count": 1}),
         ("streamed parameters and collations keep their meaning", streamed_parameters_and_collations, {"count": 1}),
         ("parameters, names, latin1, KILL and LOAD DATA", protocol_details, {"count": 1}),
         ("a named lock holds across gateways", named_locks, {}),
         ("LOCK TABLES holds across gateways", table_locks, {}),
-        ("the threaded example survives the loss of a node", example, {}),
+        (slow("the threaded example survives the loss of a node"), example, {}),
     ]))

@@ -12,7 +12,7 @@ import sys
 import time
 
 import folders  # noqa: F401
-from cluster import LEAT, Cluster, as_user, check, library, read_file, run_tests, wait_for, write_file
+from cluster import LEAT, Cluster, as_user, check, library, read_file, run_tests, slow, wait_for, write_file
 from members import MIB, Load, ask, create, lead, move, placement, refused, run, settings, spawn, until
 
 OWNER, READER = 65531, 65530
@@ -477,15 +477,15 @@ TESTS = [
     ("a backup under load restores with equal records and settings", under_load, settings(more=CLIENTS)),
     ("a restore up to a point in time, into fewer nodes", point_in_time, settings(more=CLIENTS)),
     ("a corrupt backup is reported", damage_is_found, settings(1)),
-    ("a run fails if an earlier run's file is lost", lost_chunk_fails_the_next_run, settings(1)),
-    ("a restore reports records that were trimmed since", trimmed_after_a_restore, settings()),
-    ("a log whose id repeats does not take over an earlier one", repeated_ids, settings(1)),
-    ("--until chooses the logs of that time", logs_of_a_time, settings(1)),
-    ("a failed copy is reported until it succeeds, and links are replaced", failures_are_kept, settings(1)),
+    (slow("a run fails if an earlier run's file is lost"), lost_chunk_fails_the_next_run, settings(1)),
+    (slow("a restore reports records that were trimmed since"), trimmed_after_a_restore, settings()),
+    (slow("a log whose id repeats does not take over an earlier one"), repeated_ids, settings(1)),
+    (slow("--until chooses the logs of that time"), logs_of_a_time, settings(1)),
+    (slow("a failed copy is reported until it succeeds, and links are replaced"), failures_are_kept, settings(1)),
     ("a restore keeps the settings of live logs", live_settings, settings(1, more=CLIENTS)),
-    ("a restore refuses records that are past retention", past_retention, settings(1)),
+    (slow("a restore refuses records that are past retention"), past_retention, settings(1)),
     ("so does the restore of a compacted topic", compacted_past_retention, settings(1)),
-    ("an interrupted backup and restore continue", interruptions, settings(1)),
+    (slow("an interrupted backup and restore continue"), interruptions, settings(1)),
 ]
 
 if __name__ == "__main__":

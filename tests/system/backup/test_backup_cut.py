@@ -7,7 +7,7 @@ import os
 import sys
 
 import folders  # noqa: F401
-from cluster import LEVEL_1, check, read_file, run_tests, skip_unless_root
+from cluster import LEVEL_1, check, read_file, run_tests, skip_unless_root, slow
 from disks import Disks
 from members import MIB, ask, create, move, refused, run, settings, until
 from control_relay import Relay
@@ -206,12 +206,12 @@ def runs(cluster):
 
 TESTS = [
     ("bk1 a compaction, a fence and growth during the copy", compaction_during_the_copy, settings(1)),
-    ("bk1 a log of other nodes is trimmed and moved during the copy", holds_on_other_nodes, settings(workers=2)),
+    (slow("bk1 a log of other nodes is trimmed and moved during the copy"), holds_on_other_nodes, settings(workers=2)),
     ("a run outlasts the loss of its connection", lost_connection, settings(1)),
     ("bk2 a broken hold gives all logs a new cut", broken_hold, settings(1)),
-    ("bk2 a full disk breaks the hold, and is backed up", full_disk, settings(1)),
+    (slow("bk2 a full disk breaks the hold, and is backed up"), full_disk, settings(1)),
     ("bk3 logs are created and deleted during a run", catalogue_changes, settings(1)),
-    ("bk6 a transaction is undecided at the cut", completions, LEVEL_1 | settings()),
+    (slow("bk6 a transaction is undecided at the cut"), completions, LEVEL_1 | settings()),
     ("a restore names a run, with or without a cut", runs, settings(1)),
 ]
 

@@ -11,7 +11,7 @@ import sys
 import time
 
 import folders  # noqa: F401
-from cluster import PATIENCE, Cluster, check, library, read_file, run_tests, write_file
+from cluster import PATIENCE, Cluster, check, library, read_file, run_tests, slow, write_file
 from members import MIB, ask, create, healthy, refused, run, settings, spawn, until
 from control_relay import without_cuts
 from test_backup import (UNFINISHED_NS, another, append, append_mib, new_log, records, remove, rows, stop_when, texts,
@@ -349,19 +349,20 @@ def service_trimmed_to_the_planned_end(node, old):
 
 TESTS = [
     ("a backup continues behind trimmed records", gaps, settings(1)),
-    ("a backup follows a consumer whose log is trimmed", busy_consumer, settings(1)),
-    ("a second restore leaves no consumer behind its output", second_restore, settings(1)),
+    (slow("a backup follows a consumer whose log is trimmed"), busy_consumer, settings(1)),
+    (slow("a second restore leaves no consumer behind its output"), second_restore, settings(1)),
     ("a restore leaves no group ahead of its output", group_and_its_output, settings(1)),
-    ("a restore makes arenas smaller", smaller_arenas, settings(1)),
-    ("a trim overtakes the copy", trimmed_under_the_copy, settings(1)),
-    ("a service's log that is trimmed to the planned end is not copied as empty", service_trimmed_to_the_planned_end,
+    (slow("a restore makes arenas smaller"), smaller_arenas, settings(1)),
+    (slow("a trim overtakes the copy"), trimmed_under_the_copy, settings(1)),
+    (slow("a service's log that is trimmed to the planned end is not copied as empty"),
+     service_trimmed_to_the_planned_end,
      settings(1)),
     ("a backup directory refuses another history", another_history, settings(1)),
-    ("a restore brings back what a recovery lost, also behind a fence", after_a_recovery, settings()),
-    ("a topic is restored by its name", topics_by_name, settings(1)),
-    ("a refused or interrupted restore changes no setting", failures_change_nothing,
+    (slow("a restore brings back what a recovery lost, also behind a fence"), after_a_recovery, settings()),
+    (slow("a topic is restored by its name"), topics_by_name, settings(1)),
+    (slow("a refused or interrupted restore changes no setting"), failures_change_nothing,
      {**settings(1), "budget": "64MiB"}),
-    ("writers wait for a restore", writers_wait, settings()),
+    (slow("writers wait for a restore"), writers_wait, settings()),
 ]
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ import sys
 import time
 
 import folders  # noqa: F401
-from cluster import check, run_tests, write_file
+from cluster import check, run_tests, slow, write_file
 from relay import crc32c
 from members import MIB, ask, create, lead, run, settings, until
 from control_relay import Relay
@@ -139,8 +139,8 @@ def divided(cluster):
 
 
 TESTS = [
-    ("backups under transactions", lambda cluster: under_load(cluster, 2), settings()),
-    ("backups under pipelined transactions", lambda cluster: under_load(cluster, 64), settings()),
+    (slow("backups under transactions"), lambda cluster: under_load(cluster, 2), settings()),
+    (slow("backups under pipelined transactions"), lambda cluster: under_load(cluster, 64), settings()),
     ("keys and headers are kept, and logs of different runs are reported", keys, settings(1)),
     ("a restore drops or completes divided transactions", divided, settings(1)),
 ]

@@ -8,7 +8,7 @@ import threading
 import time
 
 import folders  # noqa: F401
-from cluster import check, run_tests
+from cluster import check, run_tests, slow
 from members import ask, run, settings, until
 from test_owners import ABORT, COMMIT, TXN, owner, put, record, same
 from test_topics import records, topic
@@ -151,10 +151,10 @@ def backups_under_load(cluster):
 
 
 TESTS = [
-    ("kf16 no commit outlives its decision", decisions_bound_the_commits, settings(1)),
-    ("a transaction lacks one of its markers", a_marker_is_missing, settings(1)),
+    (slow("kf16 no commit outlives its decision"), decisions_bound_the_commits, settings(1)),
+    (slow("a transaction lacks one of its markers"), a_marker_is_missing, settings(1)),
     ("--until divides no transaction", until_divides_none, settings(1)),
-    ("incremental backups under load", backups_under_load, settings(1)),
+    (slow("incremental backups under load"), backups_under_load, settings(1)),
 ]
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, check, read_file, run_tests, wait_for
+from cluster import LEAT, check, read_file, run_tests, slow, wait_for
 from replicas import SMALL, append, lines, must, overwrite, tail, wait_for_records
 
 ONE = {**SMALL, "count": 1}
@@ -203,15 +203,15 @@ def clients_outlive_a_format(cluster):
 if __name__ == "__main__":
     sys.exit(run_tests([
         ("a deleted log is back after a restore of one node", copy_of_stopped_nodes, ONE),
-        ("a deleted log is back after a restore of three nodes", copy_of_stopped_nodes, SMALL),
-        ("a deleted log is back after a restore from a snapshot", snapshot_of_a_running_node, ONE),
+        (slow("a deleted log is back after a restore of three nodes"), copy_of_stopped_nodes, SMALL),
+        (slow("a deleted log is back after a restore from a snapshot"), snapshot_of_a_running_node, ONE),
         ("a kept arena forgets a deletion that the disk lacks", kept_arena_of_a_deleted_log, ONE),
         ("clients outlive restarts and are told of a restore", clients_outlive_restarts_not_a_restore, ONE),
-        ("clients are told of a restore without arenas",
+        (slow("clients are told of a restore without arenas"),
          lambda cluster: clients_outlive_restarts_not_a_restore(cluster, True), {**ONE, "workers": 2}),
-        ("clients are told of a restore from a snapshot", clients_outlive_a_snapshot, {**ONE, "workers": 2}),
+        (slow("clients are told of a restore from a snapshot"), clients_outlive_a_snapshot, {**ONE, "workers": 2}),
         ("a slow reader is told of a restore", slow_reader_outlives_a_restore, ONE),
-        ("a slow reader is told of a restore without arenas",
+        (slow("a slow reader is told of a restore without arenas"),
          lambda cluster: slow_reader_outlives_a_restore(cluster, True), ONE),
         ("clients are told of a new format", clients_outlive_a_format, ONE),
     ]))

@@ -11,7 +11,7 @@ import folders  # noqa: F401
 import links
 import test_encryption
 from cluster import (LEAT, LEVEL_1, PATIENCE, Cluster, Failure, Node, as_user, check, library,
-                     run_tests, skip_unless_root)
+                     run_tests, skip_unless_root, slow)
 from members import (Load, add, add_client, ask, audit, by_id, conclude, create, healthy, next_address, refused,
                      remove, replace, run, settings, spawn, until, view)
 from test_caches import append, check_partition_reader, check_seeks, create_topic
@@ -288,15 +288,15 @@ def serves_containers(cluster: Cluster) -> None:
 TESTS = [
     ("a client node serves, holds nothing and is not missed", serves_without_replicas,
      LEVEL_1 | settings(1, mirrors="full")),
-    ("every call works after a cut, a stop and a kill", outlasts_cuts_and_restarts, settings(workers=2)),
-    ("no path gives a client node a replica", no_path_gives_a_replica, settings(balance_after="1s")),
-    ("the clocks of client nodes have no say", clocks_have_no_say, settings(1)),
-    ("client nodes rejoin after a forced recovery", rejoins_after_recovery, settings()),
-    ("they do so with encryption and two workers", rejoins_after_recovery, settings(workers=2)),
-    ("a client node follows two recoveries", rejoins_after_two_recoveries, settings(1)),
-    ("a client node that the survivors do not list serves nothing", unlisted_one_serves_nothing, settings()),
-    ("leat cluster adds, replaces and removes a client node", local_cluster, {"count": 0}),
-    ("an application in a container needs only the socket", serves_containers, settings(1)),
+    (slow("every call works after a cut, a stop and a kill"), outlasts_cuts_and_restarts, settings(workers=2)),
+    (slow("no path gives a client node a replica"), no_path_gives_a_replica, settings(balance_after="1s")),
+    (slow("the clocks of client nodes have no say"), clocks_have_no_say, settings(1)),
+    (slow("client nodes rejoin after a forced recovery"), rejoins_after_recovery, settings()),
+    (slow("they do so with encryption and two workers"), rejoins_after_recovery, settings(workers=2)),
+    (slow("a client node follows two recoveries"), rejoins_after_two_recoveries, settings(1)),
+    (slow("a client node that the survivors do not list serves nothing"), unlisted_one_serves_nothing, settings()),
+    (slow("leat cluster adds, replaces and removes a client node"), local_cluster, {"count": 0}),
+    (slow("an application in a container needs only the socket"), serves_containers, settings(1)),
 ]
 
 if __name__ == "__main__":

@@ -8,7 +8,7 @@ import sys
 import time
 
 import folders  # noqa: F401
-from cluster import LEAT, check, must_run, run_tests, wait_for, write_file
+from cluster import LEAT, check, must_run, run_tests, slow, wait_for, write_file
 
 DAY = 86400
 YEAR = 365 * DAY
@@ -287,15 +287,15 @@ if __name__ == "__main__":
     QUICK = {"more": "clock: {step_after: 1s}"}
     sys.exit(run_tests([
         ("the leader's clock jumps both ways", clock_jumps, {}),
-        ("a single node's clock jumps both ways", clock_jumps, {"count": 1}),
-        ("one clock of three is ahead from the start", wrong_from_the_start(YEAR), QUICK),
-        ("one clock of three is behind from the start", wrong_from_the_start(-YEAR), QUICK),
-        ("a single node starts with its clock ahead", single_node_starts_ahead, {"count": 1}),
-        ("doubtful timestamps age nothing after a restart", doubtful_timestamps_age_nothing, {}),
-        ("a correction of all clocks is followed", correction_is_followed, QUICK),
-        ("a correction of a single node's clock is followed", correction_is_followed, {"count": 1, **QUICK}),
+        (slow("a single node's clock jumps both ways"), clock_jumps, {"count": 1}),
+        (slow("one clock of three is ahead from the start"), wrong_from_the_start(YEAR), QUICK),
+        (slow("one clock of three is behind from the start"), wrong_from_the_start(-YEAR), QUICK),
+        (slow("a single node starts with its clock ahead"), single_node_starts_ahead, {"count": 1}),
+        (slow("doubtful timestamps age nothing after a restart"), doubtful_timestamps_age_nothing, {}),
+        (slow("a correction of all clocks is followed"), correction_is_followed, QUICK),
+        (slow("a correction of a single node's clock is followed"), correction_is_followed, {"count": 1, **QUICK}),
         ("records with future timestamps expire", future_timestamps_expire, {"count": 1}),
-        ("a quiet log is trimmed by age", quiet_log_is_trimmed, {}),
+        (slow("a quiet log is trimmed by age"), quiet_log_is_trimmed, {}),
         ("no record is stamped before its submission", stamps_follow_submissions, {}),
         ("every trim is logged with its reason", every_trim_is_logged, {"count": 1}),
     ]))

@@ -10,7 +10,7 @@ import uuid
 
 import folders  # noqa: F401
 import test_encryption as encryption
-from cluster import BUILD, PATIENCE, Node, check, run_tests
+from cluster import BUILD, PATIENCE, Node, check, run_tests, slow
 from members import Load, address, ask, conclude, forget, healthy, join, run, settings, spawn, until, wipe
 from relay import Relay, crc32c
 from test_metrics import PORT, get
@@ -265,18 +265,18 @@ def securely(test):
 
 TESTS = [
     ("a removal ends every wait", removal_ends_waits, settings(workers=2)),
-    ("a removal ends every wait, with workers that poll", removal_ends_waits, {**settings(), "idle": "sleep"}),
-    ("a node that missed its removal is told", missed_removal, settings(workers=2)),
-    ("a node that missed its removal is told, encrypted", securely(missed_removal), settings()),
-    ("lost nodes that return stop, also after a restart", ban_lasts, settings(workers=2)),
-    ("lost nodes that return stop, encrypted", securely(lost_nodes_return), settings(workers=2)),
-    ("lost nodes that return stop, over memif", lost_nodes_return, {}),
-    ("a node that was formatted without --join stops", format_without_join, settings(workers=2)),
-    ("a node that was formatted without --join stops, encrypted", securely(format_without_join), settings()),
+    (slow("a removal ends every wait, with workers that poll"), removal_ends_waits, {**settings(), "idle": "sleep"}),
+    (slow("a node that missed its removal is told"), missed_removal, settings(workers=2)),
+    (slow("a node that missed its removal is told, encrypted"), securely(missed_removal), settings()),
+    (slow("lost nodes that return stop, also after a restart"), ban_lasts, settings(workers=2)),
+    (slow("lost nodes that return stop, encrypted"), securely(lost_nodes_return), settings(workers=2)),
+    (slow("lost nodes that return stop, over memif"), lost_nodes_return, {}),
+    (slow("a node that was formatted without --join stops"), format_without_join, settings(workers=2)),
+    (slow("a node that was formatted without --join stops, encrypted"), securely(format_without_join), settings()),
     ("two clusters with records report each other", second_cluster_with_records, settings(1, workers=2)),
-    ("a majority that is formatted again is reported", majority_is_formatted_again, settings()),
+    (slow("a majority that is formatted again is reported"), majority_is_formatted_again, settings()),
     ("a ban needs a certificate", ban_needs_a_certificate, settings()),
-    ("a survivor without a valid certificate stops nobody", untrusted_survivor, settings()),
+    (slow("a survivor without a valid certificate stops nobody"), untrusted_survivor, settings()),
 ]
 
 if __name__ == "__main__":

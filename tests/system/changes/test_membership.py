@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, LEVEL_1, PATIENCE, check, run_tests, skip_unless_root
+from cluster import LEAT, LEVEL_1, PATIENCE, check, run_tests, skip_unless_root, slow
 from members import (Load, add, address, ask, conclude, create, fill, forget, healthy, join, lead, next_address,
                      placement, prepare, refused, remove, replace, replicas, run, settings, spawn, states, until, view,
                      wipe)
@@ -349,21 +349,21 @@ def rolling_restart(cluster):
 
 TESTS = [
     ("one of three nodes is wiped and replaced", wiped_node_is_replaced, settings()),
-    ("a cluster grows from 1 to 3 to 5 nodes and shrinks to 3", grows_and_shrinks, settings(1)),
-    ("all three founders are replaced in turn", all_founders_are_replaced, settings()),
-    ("the only node is replaced", single_node_is_replaced, settings(1)),
-    ("the leader removes itself", removes_itself, settings()),
-    ("a node changes its address", changes_its_address, LEVEL_1 | settings()),
-    ("a node was away for every change", was_away_for_every_change, settings()),
-    ("interrupted changes resume", interrupted_changes_resume, settings(rebuild_rate=SLOWLY)),
-    ("changes are cancelled", changes_are_cancelled, settings(rebuild_rate=SLOWLY)),
-    ("refusals give reasons", refusals_give_reasons, settings()),
+    (slow("a cluster grows from 1 to 3 to 5 nodes and shrinks to 3"), grows_and_shrinks, settings(1)),
+    (slow("all three founders are replaced in turn"), all_founders_are_replaced, settings()),
+    (slow("the only node is replaced"), single_node_is_replaced, settings(1)),
+    (slow("the leader removes itself"), removes_itself, settings()),
+    (slow("a node changes its address"), changes_its_address, LEVEL_1 | settings()),
+    (slow("a node was away for every change"), was_away_for_every_change, settings()),
+    (slow("interrupted changes resume"), interrupted_changes_resume, settings(rebuild_rate=SLOWLY)),
+    (slow("changes are cancelled"), changes_are_cancelled, settings(rebuild_rate=SLOWLY)),
+    (slow("refusals give reasons"), refusals_give_reasons, settings()),
     ("fewer replicas need an option", replicas_are_not_dropped_by_mistake, settings()),
     ("the last node cannot be removed", last_node_stays, settings(1)),
-    ("a token serves one disk", token_serves_one_disk, settings()),
+    (slow("a token serves one disk"), token_serves_one_disk, settings()),
     ("only operators change nodes", only_operators_change_nodes, LEVEL_1 | settings(more="clients: {uids: [65531]}\n")),
-    ("nodes with different worker counts join and leave", worker_counts_differ, settings(workers=2)),
-    ("a rolling restart under load", rolling_restart, LEVEL_1 | settings()),
+    (slow("nodes with different worker counts join and leave"), worker_counts_differ, settings(workers=2)),
+    (slow("a rolling restart under load"), rolling_restart, LEVEL_1 | settings()),
 ]
 
 if __name__ == "__main__":

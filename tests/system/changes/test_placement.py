@@ -8,7 +8,7 @@ import os
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, PATIENCE, check, run_tests
+from cluster import LEAT, PATIENCE, check, run_tests, slow
 from members import (Load, add, ask, audit, by_id, conclude, create, fill, forget, healthy, lead, move, outsider,
                      placement, refused, replicas, run, settings, spawn, until, view)
 from readers import DURABLE, FROM_START, TIMEOUT, attach, make, next_of
@@ -432,32 +432,34 @@ def health_lists_damage(cluster):
 
 
 TESTS = [
-    ("replicas are spread over racks and by load", spread_over_racks, settings(5, racks="aaabc")),
-    ("commands work on a node without a copy", commands_without_a_copy, settings(mirror_idle="200ms")),
-    ("an append times out if no mirror can be made", mirror_cannot_be_made, settings()),
+    (slow("replicas are spread over racks and by load"), spread_over_racks, settings(5, racks="aaabc")),
+    (slow("commands work on a node without a copy"), commands_without_a_copy, settings(mirror_idle="200ms")),
+    (slow("an append times out if no mirror can be made"), mirror_cannot_be_made, settings()),
     ("memory budgets limit replicas and mirrors", budgets_limit_placement, {**settings(), "budget": "8MiB"}),
-    ("unused mirrors are evicted", unused_mirrors_are_evicted, {**settings(), "budget": "8MiB"}),
-    ("a reader waits for the end of a new mirror", reader_at_the_end_of_a_new_mirror, settings()),
+    (slow("unused mirrors are evicted"), unused_mirrors_are_evicted, {**settings(), "budget": "8MiB"}),
+    (slow("a reader waits for the end of a new mirror"), reader_at_the_end_of_a_new_mirror, settings()),
     ("a paused reader outlasts its mirror", paused_reader_outlasts_its_mirror,
      settings(mirror_idle="200ms", mirrors="full")),
     ("clients append and read on nodes without a replica", clients_on_every_node, settings(5)),
-    ("mirrors do not count for a majority", mirrors_do_not_count, settings(5)),
-    ("clients stay attached while their node gains and loses a replica", clients_stay_attached, settings(5)),
-    ("the same with full mirrors", clients_stay_attached, settings(5, mirrors="full")),
-    ("commands work through a full mirror", commands_without_a_copy, settings(mirror_idle="200ms", mirrors="full")),
-    ("logs move", logs_move, settings(5, mirror_idle="200ms")),
-    ("a move is cancelled", move_is_cancelled, settings(5, rebuild_rate=SLOWLY, mirror_idle="200ms")),
-    ("a move survives restarts", move_survives_restarts, settings(5, rebuild_rate=SLOWLY)),
-    ("one of five nodes dies and every log returns to three replicas", dead_node_is_healed,
+    (slow("mirrors do not count for a majority"), mirrors_do_not_count, settings(5)),
+    (slow("clients stay attached while their node gains and loses a replica"), clients_stay_attached, settings(5)),
+    (slow("the same with full mirrors"), clients_stay_attached, settings(5, mirrors="full")),
+    (slow("commands work through a full mirror"), commands_without_a_copy,
+     settings(mirror_idle="200ms", mirrors="full")),
+    (slow("logs move"), logs_move, settings(5, mirror_idle="200ms")),
+    (slow("a move is cancelled"), move_is_cancelled, settings(5, rebuild_rate=SLOWLY, mirror_idle="200ms")),
+    (slow("a move survives restarts"), move_survives_restarts, settings(5, rebuild_rate=SLOWLY)),
+    (slow("one of five nodes dies and every log returns to three replicas"), dead_node_is_healed,
      settings(5, dead_after="3s")),
-    ("a node returns after its replicas were rebuilt", healed_node_returns,
+    (slow("a node returns after its replicas were rebuilt"), healed_node_returns,
      settings(5, dead_after="3s", mirror_idle="200ms")),
     ("a drained node leads nothing", drained_node_leads_nothing, settings()),
-    ("a site is lost, and leadership returns to the preferred one", site_is_lost,
+    (slow("a site is lost, and leadership returns to the preferred one"), site_is_lost,
      settings(5, racks="aabbc", balance_after="300ms")),
     ("a stopping node hands over to a preferred rack", handover_stays_in_preferred_racks,
      settings(5, racks="aabbc", balance_after="300ms")),
-    ("leaders are balanced over nodes and workers", leaders_are_balanced, settings(workers=2, balance_after="300ms")),
+    (slow("leaders are balanced over nodes and workers"), leaders_are_balanced,
+     settings(workers=2, balance_after="300ms")),
     ("health lists a damaged replica", health_lists_damage, settings()),
 ]
 

@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, PATIENCE, Cluster, check, run_tests
+from cluster import LEAT, PATIENCE, Cluster, check, run_tests, slow
 from members import Load, add, ask, by_id, conclude, create, healthy, replicas, run, settings, states, until
 from replicas import lines
 
@@ -209,11 +209,11 @@ def survivors_need_one_plan(cluster):
 
 TESTS = [
     ("one of three nodes survives, and the cluster grows again", one_of_three_survives, settings()),
-    ("the plan warns of a split transaction", split_transaction, settings()),
-    ("a plan that may split a transaction is refused", split_between_survivors, settings(5)),
-    ("two of five nodes survive", two_of_five_survive, settings(5, mirror_idle="3s", mirrors="full")),
-    ("lost nodes that return stay out", lost_nodes_stay_out, settings()),
-    ("survivors refuse each other until they have one plan", survivors_need_one_plan, settings(5, workers=2)),
+    (slow("the plan warns of a split transaction"), split_transaction, settings()),
+    (slow("a plan that may split a transaction is refused"), split_between_survivors, settings(5)),
+    (slow("two of five nodes survive"), two_of_five_survive, settings(5, mirror_idle="3s", mirrors="full")),
+    (slow("lost nodes that return stay out"), lost_nodes_stay_out, settings()),
+    (slow("survivors refuse each other until they have one plan"), survivors_need_one_plan, settings(5, workers=2)),
 ]
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ import sys
 import time
 
 import folders  # noqa: F401
-from cluster import BUILD, LEAT, PATIENCE, check, must_run, run_tests, wait_for
+from cluster import BUILD, LEAT, PATIENCE, check, must_run, run_tests, slow, wait_for
 from test_sessions import sessions
 
 SEQUENCER = os.path.join(BUILD, "tests", "system", "sequencer")
@@ -261,13 +261,13 @@ def share_of_a_full_log(cluster):
 
 if __name__ == "__main__":
     sys.exit(run_tests([
-        ("batches are whole on every replica while leaders are killed", batches_under_leader_kills, SMALL),
-        ("batches are whole after power cuts", batches_under_power_cuts, SMALL),
+        (slow("batches are whole on every replica while leaders are killed"), batches_under_leader_kills, SMALL),
+        (slow("batches are whole after power cuts"), batches_under_power_cuts, SMALL),
         ("of two writers the older epoch is shut out, for good", two_writers_with_fences, SMALL),
         ("conditional appends race: one winner per offset", one_winner_per_offset, {}),
         ("changes of leader are told", leaders_are_told, {}),
-        ("retries of conditional appends get the same answers", retries_get_the_same_answer, {}),
-        ("who leaves leaves no session behind", who_leaves_leaves_no_session, {}),
-        ("clients of other hosts have a share of a full log", share_of_a_full_log, SMALL),
-        ("sessions of killed clients end, by the leader's clock", idle_sessions_end, {"more": "sessions: {expire: 1s}"}),
+        (slow("retries of conditional appends get the same answers"), retries_get_the_same_answer, {}),
+        (slow("who leaves leaves no session behind"), who_leaves_leaves_no_session, {}),
+        (slow("clients of other hosts have a share of a full log"), share_of_a_full_log, SMALL),
+        (slow("sessions of killed clients end, by the leader's clock"), idle_sessions_end, {"more": "sessions: {expire: 1s}"}),
     ]))

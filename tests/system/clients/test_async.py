@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import BUILD, CALM, LEAT, PATIENCE, check, must_run, run_tests
+from cluster import BUILD, CALM, LEAT, PATIENCE, check, must_run, run_tests, slow
 
 CASES = {"placements": "placements are typed, and the library knows its version",
          "silent": "nothing blocks while the node is silent, and all goes on afterwards",
@@ -29,4 +29,5 @@ def cases(*names):
 
 if __name__ == "__main__":
     sys.exit(run_tests([*((title, cases(name), {"count": 1, **CALM}) for name, title in CASES.items()),
-                        ("the same with a node that polls", cases(*CASES), {"count": 1, "idle": "sleep", **CALM})]))
+                        (slow("the same with a node that polls"), cases(*CASES),
+                         {"count": 1, "idle": "sleep", **CALM})]))

@@ -5,7 +5,7 @@ import os
 import sys
 
 import folders  # noqa: F401
-from cluster import BUILD, PATIENCE, check, library, must_run, run_tests, wait_for
+from cluster import BUILD, PATIENCE, check, library, must_run, run_tests, slow, wait_for
 
 EVENT_LOOP = os.path.join(BUILD, "tests", "system", "event_loop")
 BLOCK = {"idle": "block"}
@@ -76,5 +76,5 @@ if __name__ == "__main__":
         ("event loops are woken", event_loops_are_woken, {"workers": 2, **BLOCK}),
         ("event loops are woken by a node that polls", event_loops_are_woken, {"count": 1, "idle": "sleep"}),
         ("peers ring after restarts", peers_ring_after_restarts, BLOCK),
-        ("a paused peer does not keep a worker awake", a_paused_peer_does_not_keep_a_worker_awake, BLOCK),
+        (slow("a paused peer does not keep a worker awake"), a_paused_peer_does_not_keep_a_worker_awake, BLOCK),
     ]))

@@ -9,7 +9,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import folders  # noqa: F401
-from cluster import BUILD, LEAT, Options, check, leat, library, run_tests, wait_for
+from cluster import BUILD, LEAT, Options, check, leat, library, run_tests, slow, wait_for
 
 KIB, MIB = 1 << 10, 1 << 20
 EINVAL, ETOOBIG, ECLOSED = -1, -3, -13
@@ -234,13 +234,13 @@ def a_full_node(cluster):
 
 sys.exit(run_tests([
     ("records and batches at the largest entry", records_and_batches, SMALL),
-    ("entries beyond the default ring", entries_beyond_the_default_ring,
+    (slow("entries beyond the default ring"), entries_beyond_the_default_ring,
      {"count": 1, "segment": "32MiB", "arena": "128MiB", "window": "32MiB",
       "largest_entry": "8MiB"}),
     ("the library's limits", library_limits, {"count": 1, **SMALL}),
     ("a full node answers, and refuses with the reason", a_full_node, {"count": 1, "window": "4MiB"}),
     ("a log's settings", log_settings, {"count": 1}),
-    ("ranges of options", option_ranges, {"count": 1, **SMALL}),
+    (slow("ranges of options"), option_ranges, {"count": 1, **SMALL}),
     ("resuming below the start fails", resuming_below_the_start, {"count": 1, **SMALL}),
     ("exit codes", exit_codes, SMALL),
 ]))

@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import BUILD, PATIENCE, check, run_tests
+from cluster import BUILD, PATIENCE, check, run_tests, slow
 from members import ask, run, settings, until
 from test_compaction import is_trimmed
 from test_topics import records, topic
@@ -126,7 +126,7 @@ def compaction_heeds_verdicts(cluster):
 TESTS = [
     ("an owner epoch shuts out earlier owners, and no other writer", epochs_shut_out_earlier_owners, settings()),
     ("readers wait for verdicts, and skip what does not count", readers_heed_verdicts, settings(1)),
-    ("the same with a node that polls", readers_heed_verdicts, {**settings(1), "idle": "sleep"}),
+    (slow("the same with a node that polls"), readers_heed_verdicts, {**settings(1), "idle": "sleep"}),
     ("a compaction stays below undecided records", compaction_heeds_verdicts, settings(1)),
 ]
 

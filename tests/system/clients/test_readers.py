@@ -10,7 +10,7 @@ from ctypes import byref, c_size_t, c_uint64, c_void_p
 from functools import partial
 
 import folders  # noqa: F401
-from cluster import PATIENCE, Cluster, Node, check, library, run_tests
+from cluster import PATIENCE, Cluster, Node, check, library, run_tests, slow
 from fake_store import FakeStore
 from members import ask, create, move, refused, run, settings, spawn, until
 from objects import Keeper
@@ -341,18 +341,18 @@ TESTS = [
     ("tail does not warn of a leader that is lost after it has confirmed the end", confirmed_ends, settings()),
     ("a bounded read goes on to the cut of a compaction", bounded_reads, settings(1)),
     ("only a reader that has missed a deletion must start over", missed_deletions, settings(1)),
-    ("a reader at its own offset learns of a purged deletion", own_offsets, settings(1)),
-    ("consumers find reused offsets in the image", reused_offsets, settings()),
+    (slow("a reader at its own offset learns of a purged deletion"), own_offsets, settings(1)),
+    (slow("consumers find reused offsets in the image"), reused_offsets, settings()),
     ("no table is read during its restore", unfinished_restore, settings(1)),
-    ("a grown table keeps its tombstones", grown_table, settings(1)),
+    (slow("a grown table keeps its tombstones"), grown_table, settings(1)),
     ("a reader of a restored log knows its first offset", restored_offset, settings(1)),
     ("a consumer finds added partitions by itself", added_partitions, settings(1)),
     ("a member that joins stalls no partition", a_member_joins, settings(1)),
     ("a member renews its lease, or loses its transaction", leases, settings(1)),
     ("a member's feed gives its backlog at once", a_backlog_has_no_empty_reads, settings(1)),
-    ("an outage of the store delays only its partitions", an_outage_of_the_store, settings(1)),
+    (slow("an outage of the store delays only its partitions"), an_outage_of_the_store, settings(1)),
     ("an idle member sleeps", an_idle_member, settings(1)),
-    ("a table of 512 offsets is not overrun", wide_topic, settings(1)),
+    (slow("a table of 512 offsets is not overrun"), wide_topic, settings(1)),
 ]
 
 if __name__ == "__main__":

@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, Options, check, library, run_tests, wait_for
+from cluster import LEAT, Options, check, library, run_tests, slow, wait_for
 
 SESSIONS_MAX = 1024
 DURABLE, REPLICATED = 1, 2
@@ -214,12 +214,13 @@ def sessions_are_closed_on_request(cluster):
 
 if __name__ == "__main__":
     sys.exit(run_tests([
-        ("idle clients keep their sessions", idle_clients_keep_their_sessions, {"workers": 2, **EXPIRE}),
-        ("a reattached client keeps its sessions at all workers", reattached_client_keeps_sessions_of_all_workers,
+        (slow("idle clients keep their sessions"), idle_clients_keep_their_sessions, {"workers": 2, **EXPIRE}),
+        (slow("a reattached client keeps its sessions at all workers"), reattached_client_keeps_sessions_of_all_workers,
          {"count": 1, "workers": 2, "more": "sessions: {expire: 3s}"}),
         ("clients that are idle across a restart go on", idle_across_a_restart, {"count": 1, **EXPIRE}),
         ("clients that are idle across a pause of their node go on", idle_across_a_pause, EXPIRE),
-        ("sessions of gone clients give way", gone_clients_give_way, {}),
-        ("sessions of gone clients give way after a restart", gone_clients_give_way_after_a_restart, {"count": 1}),
+        (slow("sessions of gone clients give way"), gone_clients_give_way, {}),
+        (slow("sessions of gone clients give way after a restart"), gone_clients_give_way_after_a_restart,
+         {"count": 1}),
         ("leat session close", sessions_are_closed_on_request, {}),
     ]))

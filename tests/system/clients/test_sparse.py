@@ -10,7 +10,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import folders  # noqa: F401
-from cluster import check, run_tests, skip_unless_root
+from cluster import check, run_tests, skip_unless_root, slow
 from members import ask, healthy, placement, refused, run, settings, spawn, until
 
 IDLE_BYTES = 32 << 10
@@ -205,11 +205,11 @@ def idle_after(time, count=1, **more):
 if __name__ == "__main__":
     sys.exit(run_tests([
         ("an idle log frees its memory and spares", idle_log, idle_after("100ms", 3)),
-        ("busy logs share the budget", busy_logs_share_the_budget, idle_after("1h", budget="8MiB")),
-        ("rings that fit reuse their pages", rings_that_fit, idle_after("1h", budget="20MiB")),
-        ("folded rings reuse their pages", folded_rings, idle_after("1h", budget="20MiB")),
-        ("a full tmpfs makes appends wait", full_tmpfs, idle_after("1h")),
-        ("a lost write is not freed", lost_write, idle_after("3s")),
+        (slow("busy logs share the budget"), busy_logs_share_the_budget, idle_after("1h", budget="8MiB")),
+        (slow("rings that fit reuse their pages"), rings_that_fit, idle_after("1h", budget="20MiB")),
+        (slow("folded rings reuse their pages"), folded_rings, idle_after("1h", budget="20MiB")),
+        (slow("a full tmpfs makes appends wait"), full_tmpfs, idle_after("1h")),
+        (slow("a lost write is not freed"), lost_write, idle_after("3s")),
         ("a backup keeps a log sparse", backup_keeps_it, idle_after("100ms")),
-        ("a topic has 1,000 partitions", wide_topic, idle_after("10s")),
+        (slow("a topic has 1,000 partitions"), wide_topic, idle_after("10s")),
     ]))

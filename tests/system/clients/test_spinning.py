@@ -9,7 +9,8 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import (BUILD, LEAT, PATIENCE, Skip, check, must_run, read_file, run_tests, skip_unless_root, wait_for,
+from cluster import (BUILD, LEAT, PATIENCE, Skip, check, must_run, read_file, run_tests, skip_unless_root, slow,
+                     wait_for,
                      write_file)
 from disks import MIB, Disk
 
@@ -143,8 +144,8 @@ if __name__ == "__main__":
     os.environ.pop("LEAT_TEST_LIGHT", None)  # it may choose kernel UDP, which is polled by system calls
     sys.exit(run_tests([
         ("rolls and trims cost the worker no file system call and no page fault", rolls_stay_off_the_worker, SPINS),
-        ("status costs the worker no file system call and no page fault", status_stays_off_the_worker, SPINS),
+        (slow("status costs the worker no file system call and no page fault"), status_stays_off_the_worker, SPINS),
         ("the worker wakes event loops", the_worker_wakes_event_loops, SPINS),
-        ("other threads keep off the worker's core", others_keep_off_the_core, SPINS),
+        (slow("other threads keep off the worker's core"), others_keep_off_the_core, SPINS),
         ("with storage.poll_lcore the worker makes no call for its disk", a_polled_disk_needs_no_call, SPINS),
     ]))

@@ -8,7 +8,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import folders  # noqa: F401
-from cluster import BUILD, LEAT, PATIENCE, check, library, run_tests, wait_for
+from cluster import BUILD, LEAT, PATIENCE, check, library, run_tests, slow, wait_for
 from members import run
 
 TAILS = os.path.join(BUILD, "tests", "system", "tails")
@@ -134,13 +134,13 @@ def shared(cluster):
 
 
 TESTS = [
-    ("questions share a round", shared, {"election": "[6s, 8s]"}),
-    ("the tail without a leader", leaderless, {}),
+    (slow("questions share a round"), shared, {"election": "[6s, 8s]"}),
+    (slow("the tail without a leader"), leaderless, {}),
     ("a node that stops ends its questions", stopping, {}),
     ("a node that lags finds a new log by its name", new_name, {}),
     ("the tail of an undisturbed log", undisturbed, {}),
     ("the tail while leaders are paused", paused, {}),
-    ("the tail while leaders are killed", killed, {"workers": 2}),
+    (slow("the tail while leaders are killed"), killed, {"workers": 2}),
 ]
 
 if __name__ == "__main__":

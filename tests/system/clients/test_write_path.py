@@ -11,7 +11,7 @@ import sys
 import threading
 
 import folders  # noqa: F401
-from cluster import BUILD, LEAT, check, run_tests, skip_unless_root, wait_for, write_file
+from cluster import BUILD, LEAT, check, run_tests, skip_unless_root, slow, wait_for, write_file
 from disks import MIB, Disk, command
 
 LOGBENCH = os.path.join(BUILD, "bench", "logbench")
@@ -134,9 +134,9 @@ def paced(cluster):
 
 TESTS = [
     ("a round of 24 KiB on ext4 with a journal", small_rounds("ext4"), ONE),
-    ("a round of 24 KiB on XFS", small_rounds("xfs"), ONE),
-    ("a saturated log with retention", saturated_with_retention, {"scrub": "0"}),
-    ("a saturated disk with retention", saturated_disk, {"scrub": "0"}),
+    (slow("a round of 24 KiB on XFS"), small_rounds("xfs"), ONE),
+    (slow("a saturated log with retention"), saturated_with_retention, {"scrub": "0"}),
+    (slow("a saturated disk with retention"), saturated_disk, {"scrub": "0"}),
     ("paced workers serve clients of every node", paced, {"idle": "block, pace: 500us"}),
 ]
 

@@ -7,7 +7,7 @@ import time
 
 import folders  # noqa: F401
 import links
-from cluster import check, run_tests
+from cluster import check, run_tests, slow
 from members import Load, address, ask, conclude, healthy, lead, run, settings, until
 from test_encryption import start as start_encrypted
 from test_health import problems, slowness
@@ -159,14 +159,14 @@ def limited_link(cluster):
 
 TESTS = [
     ("a host appends over a cut link, which health names", cut_link, settings()),
-    ("one direction is cut between nodes that encrypt", one_direction_with_encryption, settings()),
-    ("a replica that its leader does not hear directly has a cut link", unheard_replica, settings()),
-    ("a dead node has no cut links", dead_node_has_no_cut_links, settings()),
-    ("a leader with a lossy port hands over", lossy_port, settings(balance_after="60s") | QUICK),
-    ("a leader behind a small MTU hands over", small_mtu, settings(balance_after="60s")),
-    ("a leader with a slow port hands over", slow_port, settings(balance_after="60s")),
-    ("a flapping link fails health", flapping_link, settings()),
-    ("a link with a rate limit fails health", limited_link, settings()),
+    (slow("one direction is cut between nodes that encrypt"), one_direction_with_encryption, settings()),
+    (slow("a replica that its leader does not hear directly has a cut link"), unheard_replica, settings()),
+    (slow("a dead node has no cut links"), dead_node_has_no_cut_links, settings()),
+    (slow("a leader with a lossy port hands over"), lossy_port, settings(balance_after="60s") | QUICK),
+    (slow("a leader behind a small MTU hands over"), small_mtu, settings(balance_after="60s")),
+    (slow("a leader with a slow port hands over"), slow_port, settings(balance_after="60s")),
+    (slow("a flapping link fails health"), flapping_link, settings()),
+    (slow("a link with a rate limit fails health"), limited_link, settings()),
 ]
 
 if __name__ == "__main__":

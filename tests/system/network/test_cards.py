@@ -11,7 +11,7 @@ import sys
 from typing import Any
 
 import folders  # noqa: F401
-from cluster import LEAT, LEATD, PATIENCE, Cluster, Node, check, run_tests, skip_unless_root
+from cluster import LEAT, LEATD, PATIENCE, Cluster, Node, check, run_tests, skip_unless_root, slow
 from test_setup import doctor, expect, sysfs
 from test_udp import AF_PACKET, AF_XDP, UDP, configure, one_address, wired
 
@@ -157,13 +157,13 @@ def faulty_link(cluster: Cluster) -> None:
 ON_A_CARD = {"count": 1, "net": PCI}
 TESTS = [
     ("leatd, doctor and the playbook refuse the host's uplink", uplink, ON_A_CARD),
-    ("every kind of use protects a card", every_use, ON_A_CARD),
+    (slow("every kind of use protects a card"), every_use, ON_A_CARD),
     ("leatd, doctor and the playbook refuse a disk at the card's address", disk, ON_A_CARD),
     ("doctor looks for an E810's package", ice_package, ON_A_CARD),
     ("the host keeps its main address", own_address, {"count": 1, "net": "{kind: af_xdp, interface: up0}"}),
     ("doctor objects to a card that cannot be opened", unusable, ON_A_CARD),
     ("the link test measures a sound link", sound_link, {}),
-    ("the link test finds a small MTU and loss over DPDK", faulty_link, {}),
+    (slow("the link test finds a small MTU and loss over DPDK"), faulty_link, {}),
 ]
 
 if __name__ == "__main__":

@@ -4,7 +4,7 @@
 import sys
 
 import folders  # noqa: F401
-from cluster import CALM, check, run_tests
+from cluster import CALM, check, run_tests, slow
 from large_records import copied_once, forward_large
 from members import MIB, healthy
 from test_encryption import authority, section
@@ -65,11 +65,11 @@ def udp(cluster):
 
 TESTS = [
     ("an encrypted record is copied once", encrypted_once, SETTINGS),
-    ("a record beyond the retained buffers is partly copied twice", beyond_the_buffers,
+    (slow("a record beyond the retained buffers is partly copied twice"), beyond_the_buffers,
      {**SETTINGS, "window": "16MiB", "arena": "64MiB"}),
-    ("af_xdp copies once, with and without VLAN tags", af_xdp, SETTINGS),
-    ("af_xdp copies an encrypted record once", lambda cluster: af_xdp(cluster, True), SETTINGS),
-    ("udp copies twice, and counts it", udp, SETTINGS),
+    (slow("af_xdp copies once, with and without VLAN tags"), af_xdp, SETTINGS),
+    (slow("af_xdp copies an encrypted record once"), lambda cluster: af_xdp(cluster, True), SETTINGS),
+    (slow("udp copies twice, and counts it"), udp, SETTINGS),
 ]
 
 if __name__ == "__main__":

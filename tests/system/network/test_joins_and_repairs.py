@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 import folders  # noqa: F401
 import links
-from cluster import Cluster, Node, check, read_file, run_tests
+from cluster import Cluster, Node, check, read_file, run_tests, slow
 from disks import MIB
 from members import add, add_client, address, healthy, lead, run, settings, until
 from test_encryption import cert, section
@@ -84,11 +84,12 @@ def repair_behind_slow_link(cluster: Cluster, is_new: bool) -> None:
 
 
 TESTS = [
-    ("a node and a client node join through a relay", in_cleartext, settings()),
-    ("nodes that encrypt join through a relay", with_encryption, settings()),
-    ("a host goes on while its replica catches up", lambda cluster: repair_behind_slow_link(cluster, False),
+    (slow("a node and a client node join through a relay"), in_cleartext, settings()),
+    (slow("nodes that encrypt join through a relay"), with_encryption, settings()),
+    (slow("a host goes on while its replica catches up"), lambda cluster: repair_behind_slow_link(cluster, False),
      settings()),
-    ("a host goes on while a replica that is new catches up", lambda cluster: repair_behind_slow_link(cluster, True),
+    (slow("a host goes on while a replica that is new catches up"),
+     lambda cluster: repair_behind_slow_link(cluster, True),
      settings()),
 ]
 

@@ -6,7 +6,7 @@ import os
 import sys
 
 import folders  # noqa: F401
-from cluster import CALM, Node, check, needs_root, run_tests, wait_for
+from cluster import CALM, Node, check, needs_root, run_tests, slow, wait_for
 from loads import audited, records
 from wires import Wires, ip
 
@@ -240,13 +240,13 @@ def twin(cluster, wires, twins):
 
 TESTS = [
     ("af_xdp on veth", xdp, {"net": "{kind: af_xdp, interface: leat0}"}),
-    ("jumbo frames over af_packet", jumbo, {"net": "{kind: af_packet, interface: leat0, mtu: 9000}"}),
-    ("jumbo frames over memif", jumbo_memif, {}),
-    ("a third of the packets is lost", lossy, {"net": AF_PACKET}),
-    ("long packets are lost", short_paths, {"net": AF_PACKET, **CALM}),
-    ("packets come twice and to others", doubled, {"net": AF_PACKET}),
-    ("directions are cut by rules", cut_by_rules, {"net": AF_PACKET}),
-    ("two nodes of one id and address", twin, {"net": AF_PACKET}),
+    (slow("jumbo frames over af_packet"), jumbo, {"net": "{kind: af_packet, interface: leat0, mtu: 9000}"}),
+    (slow("jumbo frames over memif"), jumbo_memif, {}),
+    (slow("a third of the packets is lost"), lossy, {"net": AF_PACKET}),
+    (slow("long packets are lost"), short_paths, {"net": AF_PACKET, **CALM}),
+    (slow("packets come twice and to others"), doubled, {"net": AF_PACKET}),
+    (slow("directions are cut by rules"), cut_by_rules, {"net": AF_PACKET}),
+    (slow("two nodes of one id and address"), twin, {"net": AF_PACKET}),
 ]
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, check, read_file, run_tests, wait_for
+from cluster import LEAT, check, read_file, run_tests, slow, wait_for
 from test_namespaces import grows, load, records, settle_large
 from test_udp import AF_PACKET, AF_XDP, configure, give_address, wired
 from wires import ip
@@ -188,12 +188,12 @@ def loads_only_what_it_needs(cluster):
 
 TESTS = [
     ("peers are reached through a gateway", through_gateway, {"workers": 2}),
-    ("peers may share the router's mac", through_the_routers_mac, {}),
-    ("a VLAN's frames are tagged, and others are dropped", in_a_vlan, {}),
-    ("a node fails over to its backup interface and back", fails_over, {"workers": 2}),
-    ("af_xdp leaves the host's traffic to the kernel", xdp_beside_the_host, {}),
+    (slow("peers may share the router's mac"), through_the_routers_mac, {}),
+    (slow("a VLAN's frames are tagged, and others are dropped"), in_a_vlan, {}),
+    (slow("a node fails over to its backup interface and back"), fails_over, {"workers": 2}),
+    (slow("af_xdp leaves the host's traffic to the kernel"), xdp_beside_the_host, {}),
     ("af_xdp starts where release 0.1.0 did", xdp_as_the_release_left_it, {"count": 1}),
-    ("a link that cannot be set up names the cause", start_errors, {"count": 1}),
+    (slow("a link that cannot be set up names the cause"), start_errors, {"count": 1}),
     ("only a node with a card loads the drivers of cards", loads_only_what_it_needs, {"count": 1}),
 ]
 

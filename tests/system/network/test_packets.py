@@ -12,7 +12,7 @@ import time
 import uuid
 
 import folders  # noqa: F401
-from cluster import check, needs_root, run_tests, wait_for
+from cluster import check, needs_root, run_tests, slow, wait_for
 from loads import grows, load, records, settle, stop
 from relay import crc32c
 from wires import Wires
@@ -409,14 +409,14 @@ def cable_pulled(cluster, wires):
 
 TESTS = [
     ("hostile packets are counted by reason", hostile, AF_PACKET),
-    ("oversized packets", oversized, AF_PACKET),
-    ("replayed and bit-flipped packets", replayed, AF_PACKET),
-    ("a dead leader's packets are replayed", dead_leader, AF_PACKET),
-    ("an impostor's hello", impostor, AF_PACKET),
-    ("the leader is cut off", partition, AF_PACKET),
-    ("deaf and mute nodes", asymmetric, AF_PACKET),
-    ("two nodes do not hear each other", partial, AF_PACKET),
-    ("cables are pulled", cable_pulled, AF_PACKET),
+    (slow("oversized packets"), oversized, AF_PACKET),
+    (slow("replayed and bit-flipped packets"), replayed, AF_PACKET),
+    (slow("a dead leader's packets are replayed"), dead_leader, AF_PACKET),
+    (slow("an impostor's hello"), impostor, AF_PACKET),
+    (slow("the leader is cut off"), partition, AF_PACKET),
+    (slow("deaf and mute nodes"), asymmetric, AF_PACKET),
+    (slow("two nodes do not hear each other"), partial, AF_PACKET),
+    (slow("cables are pulled"), cable_pulled, AF_PACKET),
 ]
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, check, library, must_run, run_tests, skip_unless_root, wait_for, write_file
+from cluster import LEAT, check, library, must_run, run_tests, skip_unless_root, slow, wait_for, write_file
 from test_namespaces import counted, grows, load, records, settle_large
 from test_setup import doctor, expect
 from wires import Wires, ip
@@ -291,14 +291,15 @@ def start_errors(cluster):
 
 TESTS = [
     ("udp: a UDP node and two DPDK nodes survive the loss of each", beside_dpdk, {}),
-    ("udp: two nodes on one address beside a DPDK node", one_host_beside_dpdk, {"workers": 2}),
-    ("udp: routed, with names that appear late and change", routed_with_names, {}),
+    (slow("udp: two nodes on one address beside a DPDK node"), one_host_beside_dpdk, {"workers": 2}),
+    (slow("udp: routed, with names that appear late and change"), routed_with_names, {}),
     ("udp: each host's own name resolves to loopback", own_name_on_loopback, {}),
-    ("udp: a small MTU and a full queue are reported", narrow_and_slow_link, {}),
-    ("udp: two workers, three nodes on one address", workers_on_one_address, {"workers": 2}),
-    ("udp: small socket buffers cause no loss storm", small_buffers, {}),
-    ("udp: large records pass through small buffers", large_records_through_small_buffers, {"largest_entry": "1MiB"}),
-    ("sleeping workers wait on udp, af_packet and af_xdp sockets", sleeping_workers, {"idle": "block"}),
+    (slow("udp: a small MTU and a full queue are reported"), narrow_and_slow_link, {}),
+    (slow("udp: two workers, three nodes on one address"), workers_on_one_address, {"workers": 2}),
+    (slow("udp: small socket buffers cause no loss storm"), small_buffers, {}),
+    (slow("udp: large records pass through small buffers"), large_records_through_small_buffers,
+     {"largest_entry": "1MiB"}),
+    (slow("sleeping workers wait on udp, af_packet and af_xdp sockets"), sleeping_workers, {"idle": "block"}),
     ("a port that cannot be opened names the cause", start_errors, {"count": 1}),
 ]
 

@@ -8,7 +8,7 @@ import sys
 import time
 
 import folders  # noqa: F401
-from cluster import LEAT, PATIENCE, check, run_tests, wait_for
+from cluster import LEAT, PATIENCE, check, run_tests, slow, wait_for
 
 WRITER, READER, STRANGER, GROUP = 65531, 65530, 65529, 65500
 CLIENTS = {"more": f"clients: {{uids: [{WRITER}, {STRANGER}], gids: [{GROUP}]}}\n"}
@@ -157,7 +157,7 @@ def refused_attach(cluster):
 TESTS = [("who is named may do what is said", granted, CLIENTS), ("a log is its owner's", owned, CLIENTS),
          ("a refused attach names its quota", refused_attach, {"count": 1, "more": CLIENTS["more"] + "quotas: {memory: 1MiB}\n"}),
          ("what was allowed is withdrawn", withdrawn, CLIENTS),
-         ("and withdrawn under load", withdrawn_under_load, {**CLIENTS, "workers": 2, "segment": "1MiB", "arena": "4MiB", "window": "1MiB"})]
+         (slow("and withdrawn under load"), withdrawn_under_load, {**CLIENTS, "workers": 2, "segment": "1MiB", "arena": "4MiB", "window": "1MiB"})]
 
 if __name__ == "__main__":
     sys.exit(run_tests(TESTS))

@@ -10,7 +10,7 @@ import sys
 import uuid
 
 import folders  # noqa: F401
-from cluster import LEAT, LEATD, PATIENCE, check, run_tests, skip_unless_root
+from cluster import LEAT, LEATD, PATIENCE, check, run_tests, skip_unless_root, slow
 from members import ask, healthy, refused, run, settings
 from test_encryption import authority, cert, configure, put
 
@@ -145,7 +145,7 @@ def local_cluster(cluster):
 TESTS = [
     ("leat cert creates, lists and refuses", commands, {}),
     ("a node refuses wrong certificate files", files, {}),
-    ("existing CAs work", existing_authorities, settings()),
+    (slow("existing CAs work"), existing_authorities, settings()),
     ("leat cluster up --encrypt keeps its keys to itself", local_cluster, {"count": 1}),
 ]
 

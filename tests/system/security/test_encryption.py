@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import CALM, LEAT, LEATD, PATIENCE, check, must_run, read_file, run_tests, write_file
+from cluster import CALM, LEAT, LEATD, PATIENCE, check, must_run, read_file, run_tests, slow, write_file
 from members import Load, add, address, ask, conclude, healthy, prepare, run, settings, until, view
 from relay import CLEARTEXT, HANDSHAKE, HANDSHAKE_HEADER, SEALED, Relay, handshake
 from test_setup import doctor, expect
@@ -324,12 +324,12 @@ def cleartext_is_a_choice(cluster):
 TESTS = [
     ("cleartext beyond loopback must be chosen", cleartext_is_a_choice, {"count": 1}),
     ("a capture shows nothing, and forgeries and floods are refused", attacks, {**settings(), **CALM}),
-    ("a wrong CA, a cleartext peer and a revoked certificate are refused", impostors, settings()),
-    ("encryption is turned on and the CA is rotated under load", migrate_and_rotate, settings()),
-    ("joining needs a certificate, and a removed node is locked out", join_and_leave, settings(workers=2)),
-    ("udp, af_packet and af_xdp encrypt", every_port, {}),
-    ("sealed flow control protects small socket buffers", small_buffers, {"workers": 2}),
-    ("memif encrypts with two workers", memif, {"workers": 2}),
+    (slow("a wrong CA, a cleartext peer and a revoked certificate are refused"), impostors, settings()),
+    (slow("encryption is turned on and the CA is rotated under load"), migrate_and_rotate, settings()),
+    (slow("joining needs a certificate, and a removed node is locked out"), join_and_leave, settings(workers=2)),
+    (slow("udp, af_packet and af_xdp encrypt"), every_port, {}),
+    (slow("sealed flow control protects small socket buffers"), small_buffers, {"workers": 2}),
+    (slow("memif encrypts with two workers"), memif, {"workers": 2}),
 ]
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ import sys
 import time
 
 import folders  # noqa: F401
-from cluster import BUILD, EVERYONE_APPENDS, PATIENCE, Failure, Grant, Library, check, needs_root, run_tests, wait_for
+from cluster import BUILD, EVERYONE_APPENDS, PATIENCE, Failure, Grant, Library, check, needs_root, run_tests, slow, wait_for
 from loads import grows
 
 HOSTILE = os.path.join(BUILD, "tests", "system", "hostile")
@@ -304,18 +304,18 @@ def log_sessions(cluster):
 
 
 TESTS = [
-    ("rings are scribbled over", scribbled, SMALL),
-    ("clients die at random moments", died, SMALL),
-    ("clients take no completions", took_nothing, SMALL),
+    (slow("rings are scribbled over"), scribbled, SMALL),
+    (slow("clients die at random moments"), died, SMALL),
+    (slow("clients take no completions"), took_nothing, SMALL),
     ("descriptors cannot be changed", grabbed, SMALL),
     ("a ring from before the node's restart", restarted, SMALL),
     ("only its owner fences and trims a log", fenced, SMALL),
-    ("one fills the way to another worker", crowded_out, {**SMALL, "workers": 2}),
-    ("the control socket is flooded", flooded, SMALL),
+    (slow("one fills the way to another worker"), crowded_out, {**SMALL, "workers": 2}),
+    (slow("the control socket is flooded"), flooded, SMALL),
     ("quotas of sessions, memory, logs and disk", quotas, SMALL),
-    ("logs are made and deleted all the time", changing, SMALL),
-    ("deleted logs are mapped", mapped, {**SMALL, "budget": "64MiB"}),
-    ("one user's share of a log's sessions", log_sessions, SMALL),
+    (slow("logs are made and deleted all the time"), changing, SMALL),
+    (slow("deleted logs are mapped"), mapped, {**SMALL, "budget": "64MiB"}),
+    (slow("one user's share of a log's sessions"), log_sessions, SMALL),
 ]
 
 def run_as_root(tests):

@@ -13,7 +13,7 @@ import time
 from pathlib import Path
 
 import folders  # noqa: F401
-from cluster import LEAT, Node, Skip, check, must_run, run_tests, skip_unless_root
+from cluster import LEAT, Node, Skip, check, must_run, run_tests, skip_unless_root, slow
 from disks import Disk
 from fake_store import FakeStore
 from members import MIB, ask, create, run, settings, until
@@ -511,30 +511,30 @@ def format_1(cluster):
 TESTS = [
     ("a directory of format 1 opens", format_1, settings(0)),
     ("two hosts get the main site's bytes", two_hosts, settings(1)),
-    ("frames are longer than a piece", large_frames,
+    (slow("frames are longer than a piece"), large_frames,
      settings(1) | {"segment": "16MiB", "arena": "32MiB", "window": "8MiB", "largest_entry": "3MiB"}),
-    ("status waits until no log changes", waiting, settings(1)),
-    ("the link carries 1.2 bytes for each appended byte", link_budget, settings(1)),
-    ("sb1 a log without a leader spoils the cut", one_instant, settings()),
-    ("sb1 a round copies nothing behind its cut", behind_the_cut, settings(1)),
-    ("sb2 a spoiled round stores no cut and keeps its progress", spoiled_rounds, settings(1)),
-    ("sb2 a failed flush stores no cut", failed_flush, settings(1)),
-    ("sb3 the segments of the cut and of the round stay", kept_segments, settings(1)),
-    ("sb3 a full disk ends the round", full_disk, settings(1)),
-    ("sb3 a stored cut that fills the disk waits for room", cut_fills_disk, settings(1)),
-    ("sb3 a round that fills the disk does not prevent a promotion", round_fills_disk, settings(1)),
-    ("sb4 an overtaken log begins again, and never earlier", overtaken, settings(1)),
-    ("sb4 a tiered log begins at its local start", tiered_log, settings(1)),
-    ("sb5 another history stops the follower", other_history, settings(1)),
-    ("sb5 a shorter log or another chain stops the follower", rolled_back, settings(1)),
-    ("sb5 another log of the same length stops the follower", same_length, settings(1)),
-    ("sb13 a cut of a later release is not stored", later_release, settings(1)),
-    ("damaged bytes on the link are not stored", damaged_link, settings(1)),
-    ("damaged files of the standby are reported", damaged_files, settings(1)),
-    ("damaged segments are fetched again", repairs, settings(1)),
-    ("the scrub reads the disk", scrub_reads_the_disk, settings(1)),
-    ("sb5 a repair takes no segment of another history", repair_from_another_history, settings(1)),
-    ("a cut ages although the clock has gone back", clock_went_back, settings(1)),
+    (slow("status waits until no log changes"), waiting, settings(1)),
+    (slow("the link carries 1.2 bytes for each appended byte"), link_budget, settings(1)),
+    (slow("sb1 a log without a leader spoils the cut"), one_instant, settings()),
+    (slow("sb1 a round copies nothing behind its cut"), behind_the_cut, settings(1)),
+    (slow("sb2 a spoiled round stores no cut and keeps its progress"), spoiled_rounds, settings(1)),
+    (slow("sb2 a failed flush stores no cut"), failed_flush, settings(1)),
+    (slow("sb3 the segments of the cut and of the round stay"), kept_segments, settings(1)),
+    (slow("sb3 a full disk ends the round"), full_disk, settings(1)),
+    (slow("sb3 a stored cut that fills the disk waits for room"), cut_fills_disk, settings(1)),
+    (slow("sb3 a round that fills the disk does not prevent a promotion"), round_fills_disk, settings(1)),
+    (slow("sb4 an overtaken log begins again, and never earlier"), overtaken, settings(1)),
+    (slow("sb4 a tiered log begins at its local start"), tiered_log, settings(1)),
+    (slow("sb5 another history stops the follower"), other_history, settings(1)),
+    (slow("sb5 a shorter log or another chain stops the follower"), rolled_back, settings(1)),
+    (slow("sb5 another log of the same length stops the follower"), same_length, settings(1)),
+    (slow("sb13 a cut of a later release is not stored"), later_release, settings(1)),
+    (slow("damaged bytes on the link are not stored"), damaged_link, settings(1)),
+    (slow("damaged files of the standby are reported"), damaged_files, settings(1)),
+    (slow("damaged segments are fetched again"), repairs, settings(1)),
+    (slow("the scrub reads the disk"), scrub_reads_the_disk, settings(1)),
+    (slow("sb5 a repair takes no segment of another history"), repair_from_another_history, settings(1)),
+    (slow("a cut ages although the clock has gone back"), clock_went_back, settings(1)),
 ]
 
 if __name__ == "__main__":

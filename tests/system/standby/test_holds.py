@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 
 import folders  # noqa: F401
-from cluster import Cluster, Node, check, run_tests
+from cluster import Cluster, Node, check, run_tests, slow
 from members import MIB, create, settings, until
 from sites import CUT, DONE, FRAMES, Gate, Host, Link, Server, found
 from test_backup import append_mib, trim_all
@@ -101,7 +101,7 @@ def a_minute_of_writes(cluster: Cluster) -> None:
 
 TESTS = [
     ("sb6 holds that overlap keep only what their rounds need", overlapping_holds, settings(1)),
-    ("sb6 dead and slow followers cost a minute of writes", a_minute_of_writes, settings()),
+    (slow("sb6 dead and slow followers cost a minute of writes"), a_minute_of_writes, settings()),
 ]
 
 if __name__ == "__main__":

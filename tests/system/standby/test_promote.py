@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import folders  # noqa: F401
-from cluster import LEAT, Cluster, Node, check, must_run, run_tests, skip_unless_root
+from cluster import LEAT, Cluster, Node, check, must_run, run_tests, skip_unless_root, slow
 from disks import Disk
 from fake_store import FakeStore
 from members import (MIB, Load, add_client, ask, audit, create, fill, healthy, refused, replicas, run, settings, states,
@@ -525,27 +525,28 @@ def a_promotion_on_a_full_disk_can_be_repeated(cluster: Cluster) -> None:
 
 
 TESTS = [
-    ("sb7 sb10 a promotion ends at the cut and bans the old site",
+    (slow("sb7 sb10 a promotion ends at the cut and bans the old site"),
      sb7_sb10_a_promotion_ends_at_the_cut_and_bans_the_old_site, settings(1)),
     ("sb9 sb13 status fails if a promotion would", sb9_sb13_status_fails_if_a_promotion_would, settings(1)),
     ("status finds the damage that fails a promotion", status_finds_the_damage_that_fails_a_promotion, settings(1)),
-    ("sb10 no node of a drill lacks the mark", sb10_no_node_of_a_drill_lacks_the_mark, settings(1)),
-    ("sb7 a drill changes nothing", sb7_a_drill_changes_nothing, settings(1)),
-    ("sb9 a switch and a failback lose nothing", sb9_a_switch_and_a_failback_lose_nothing, settings(3)),
+    (slow("sb10 no node of a drill lacks the mark"), sb10_no_node_of_a_drill_lacks_the_mark, settings(1)),
+    (slow("sb7 a drill changes nothing"), sb7_a_drill_changes_nothing, settings(1)),
+    (slow("sb9 a switch and a failback lose nothing"), sb9_a_switch_and_a_failback_lose_nothing, settings(3)),
     ("sb16 stopped nodes tell changes from elections", sb16_stopped_nodes_tell_changes_from_elections, settings(3)),
-    ("sb9 a host with an older cut catches up", sb9_a_host_with_an_older_cut_catches_up, settings(3)),
-    ("sb15 a recovery needs every host and no drill", sb15_a_recovery_needs_every_host_and_no_drill, settings(1)),
-    ("sb15 hosts with different histories are not joined", sb15_hosts_with_different_histories_are_not_joined,
+    (slow("sb9 a host with an older cut catches up"), sb9_a_host_with_an_older_cut_catches_up, settings(3)),
+    (slow("sb15 a recovery needs every host and no drill"), sb15_a_recovery_needs_every_host_and_no_drill, settings(1)),
+    (slow("sb15 hosts with different histories are not joined"), sb15_hosts_with_different_histories_are_not_joined,
      settings(3)),
     ("sb10 guards that cannot tell refuse", sb10_guards_that_cannot_tell_refuse, settings(1)),
-    ("a standby host is not formatted", a_standby_host_is_not_formatted, settings(1)),
-    ("the bytes of a promotion do not grow with sealed segments",
+    (slow("a standby host is not formatted"), a_standby_host_is_not_formatted, settings(1)),
+    (slow("the bytes of a promotion do not grow with sealed segments"),
      the_bytes_of_a_promotion_do_not_grow_with_sealed_segments, settings(1)),
-    ("a thousand logs are promoted", a_thousand_logs_are_promoted, settings(1, workers=2)),
-    ("a failed promotion can be repeated", a_failed_promotion_can_be_repeated, settings(1)),
-    ("a peer repairs a damaged sealed segment", a_peer_repairs_a_damaged_sealed_segment, settings(3)),
-    ("a host with an older cut repairs the only voter", a_host_with_an_older_cut_repairs_the_only_voter, settings(3)),
-    ("a promotion on a full disk can be repeated", a_promotion_on_a_full_disk_can_be_repeated, settings(1)),
+    (slow("a thousand logs are promoted"), a_thousand_logs_are_promoted, settings(1, workers=2)),
+    (slow("a failed promotion can be repeated"), a_failed_promotion_can_be_repeated, settings(1)),
+    (slow("a peer repairs a damaged sealed segment"), a_peer_repairs_a_damaged_sealed_segment, settings(3)),
+    (slow("a host with an older cut repairs the only voter"), a_host_with_an_older_cut_repairs_the_only_voter,
+     settings(3)),
+    (slow("a promotion on a full disk can be repeated"), a_promotion_on_a_full_disk_can_be_repeated, settings(1)),
 ]
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import folders  # noqa: F401
 import relay
-from cluster import LEAT, PATIENCE, check, run_tests
+from cluster import LEAT, PATIENCE, check, run_tests, slow
 from control_relay import ATTEMPT_AT, Relay
 from members import MIB, add_client, ask, create, lead, next_address, private_bytes, run, settings, until
 from objects import HOST
@@ -380,24 +380,24 @@ def bad_input(cluster):
 
 
 TESTS = [
-    ("sb6 a hold ends with its round, its link or its server", holds_end, settings(1)),
-    ("sb6 a hold ends within a minute", holds_expire, settings(1)),
+    (slow("sb6 a hold ends with its round, its link or its server"), holds_end, settings(1)),
+    (slow("sb6 a hold ends within a minute"), holds_expire, settings(1)),
     ("a server does not keep the memory of old catalogues", catalogues_are_freed, settings(1)),
-    ("sb8 one attempt in ten seconds has the long pause", pauses, settings()),
-    ("sb8 cuts take a fifth of the time", rests, settings(1)),
-    ("sb8 the default pause reaches a distant leader", distant_leader, settings()),
-    ("sb11 a follower refuses a server beside a client node", client_node, settings(1)),
-    ("a cluster below feature level 4 gives no cut", low_level, settings(1) | {"feature_level": 3}),
-    ("an older follower is refused", older_follower, settings(1)),
+    (slow("sb8 one attempt in ten seconds has the long pause"), pauses, settings()),
+    (slow("sb8 cuts take a fifth of the time"), rests, settings(1)),
+    (slow("sb8 the default pause reaches a distant leader"), distant_leader, settings()),
+    (slow("sb11 a follower refuses a server beside a client node"), client_node, settings(1)),
+    (slow("a cluster below feature level 4 gives no cut"), low_level, settings(1) | {"feature_level": 3}),
+    (slow("an older follower is refused"), older_follower, settings(1)),
     ("sb11 a server accepts only the listed certificates", refused_followers, settings(1)),
-    ("sb11 a follower refuses a removed or revoked server", refused_servers, settings(1)),
+    (slow("sb11 a follower refuses a removed or revoked server"), refused_servers, settings(1)),
     ("sb11 a revoked server gives no frames", revoked_before_the_copy, settings(1)),
     ("sb11 a host is ready with its next cuts after a renewal", renewed_certificate, settings(1)),
     ("sb11 a withdrawn CA ends the link", withdrawn_authority, settings(1)),
     ("a link gets new keys", keys_are_updated, settings(1)),
-    ("sb12 each log comes from a node that has it", own_replicas, settings()),
+    (slow("sb12 each log comes from a node that has it"), own_replicas, settings()),
     ("sb12 an address passes to another node", address_of_another_node, settings(5)),
-    ("another server stands in for a damaged replica or a dead node", failing_nodes, settings()),
+    (slow("another server stands in for a damaged replica or a dead node"), failing_nodes, settings()),
     ("bad options and a missing certificate are refused", bad_input, settings(0)),
 ]
 

@@ -18,7 +18,7 @@ from typing import Any
 import folders  # noqa: F401
 import promotions
 import tap
-from cluster import Cluster, Node, check, run_tests, skip_unless_root
+from cluster import Cluster, Node, check, run_tests, skip_unless_root, slow
 from disks import Disk
 from members import MIB, ask, create, run, settings, until
 from objects import exchange
@@ -365,19 +365,20 @@ def random_faults(cluster: Cluster, seed: int, steps: int, ids: Sequence[int], h
 
 TESTS = [
     ("sb13 all show one verdict", sb13_all_show_one_verdict, settings(1)),
-    ("sb18 a host notes the damage that it would pass on", sb18_a_host_notes_the_damage_that_it_would_pass_on,
+    (slow("sb18 a host notes the damage that it would pass on"), sb18_a_host_notes_the_damage_that_it_would_pass_on,
      settings(1)),
-    ("sb3 the follower keeps the room of a promotion", sb3_the_follower_keeps_the_room_of_a_promotion, settings(1)),
-    ("sb19 hosts that distrust each other are not joined", sb19_hosts_that_distrust_each_other_are_not_joined,
+    (slow("sb3 the follower keeps the room of a promotion"), sb3_the_follower_keeps_the_room_of_a_promotion,
      settings(1)),
-    ("one damaged segment leaves the rest", one_damaged_segment_leaves_the_rest, settings(1)),
-    ("promote reads what status leaves", promote_reads_what_status_leaves, settings(1)),
-    ("a drill needs memory and a disk that writes", a_drill_needs_memory_and_a_disk_that_writes, settings(1)),
-    ("a peer supplies what a damaged host lacks", a_peer_supplies_what_a_damaged_host_lacks, settings(1)),
+    (slow("sb19 hosts that distrust each other are not joined"), sb19_hosts_that_distrust_each_other_are_not_joined,
+     settings(1)),
+    (slow("one damaged segment leaves the rest"), one_damaged_segment_leaves_the_rest, settings(1)),
+    (slow("promote reads what status leaves"), promote_reads_what_status_leaves, settings(1)),
+    (slow("a drill needs memory and a disk that writes"), a_drill_needs_memory_and_a_disk_that_writes, settings(1)),
+    (slow("a peer supplies what a damaged host lacks"), a_peer_supplies_what_a_damaged_host_lacks, settings(1)),
     ("a good verdict holds after a few faults", lambda cluster: random_faults(cluster, 1, 2, [11]), settings(1)),
-    ("a good verdict holds after random faults of one host",
+    (slow("a good verdict holds after random faults of one host"),
      lambda cluster: random_faults(cluster, tap.fresh_seed(), 16, [11], has_disk=os.geteuid() == 0), settings(1)),
-    ("a good verdict holds after random faults of three hosts",
+    (slow("a good verdict holds after random faults of three hosts"),
      lambda cluster: random_faults(cluster, tap.fresh_seed(), 4, [11, 12, 13]), settings(1)),
 ]
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import folders  # noqa: F401
-from cluster import Cluster, Node, check, run_tests
+from cluster import Cluster, Node, check, run_tests, slow
 from members import ask, refused, run, settings, until
 from objects import HOST, exchange
 from sites import Host, Server, found
@@ -98,9 +98,9 @@ def sb10_a_drill_feeds_no_standby(cluster: Cluster) -> None:
 
 TESTS = [
     ("leat top shows the standby, and the alerts' metrics exist", top_and_metrics, settings(1)),
-    ("leat top shows an old cut", top_shows_an_old_cut, settings(1)),
-    ("sb17 health names a stopped standby", sb17_health_names_a_stopped_standby, settings(3)),
-    ("sb10 a drill feeds no standby", sb10_a_drill_feeds_no_standby, settings(1)),
+    (slow("leat top shows an old cut"), top_shows_an_old_cut, settings(1)),
+    (slow("sb17 health names a stopped standby"), sb17_health_names_a_stopped_standby, settings(3)),
+    (slow("sb10 a drill feeds no standby"), sb10_a_drill_feeds_no_standby, settings(1)),
 ]
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import BUILD, CALM, PATIENCE, check, run_tests
+from cluster import BUILD, CALM, PATIENCE, check, run_tests, slow
 from members import MIB, ask, by_id, healthy, outsider, placement, run, settings, spawn, until, view
 from replicas import lines, segment_files
 from test_placement import has_files
@@ -143,10 +143,10 @@ def caches_give_way(cluster):
 SMALL = {**settings(), "memory": ", segment_cache: 2MiB"}
 TESTS = [
     ("a node without a replica reads a whole log within its cache", cache_is_bounded, SMALL),
-    ("a fetch that fails is waited for or reported, and never skipped", failed_fetch_is_no_trim, SMALL),
-    ("a forced recovery ignores tail caches", cache_is_no_survivor, settings()),
-    ("a mirror becomes a tail cache under its reader", mirror_becomes_cache, settings(mirrors="full")),
-    ("unused caches give way on a worker that is full", caches_give_way, {**settings(), **CALM}),
+    (slow("a fetch that fails is waited for or reported, and never skipped"), failed_fetch_is_no_trim, SMALL),
+    (slow("a forced recovery ignores tail caches"), cache_is_no_survivor, settings()),
+    (slow("a mirror becomes a tail cache under its reader"), mirror_becomes_cache, settings(mirrors="full")),
+    (slow("unused caches give way on a worker that is full"), caches_give_way, {**settings(), **CALM}),
 ]
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ import time
 
 import folders  # noqa: F401
 import members
-from cluster import CALM, LEAT, Library, Skip, check, must_run, needs_root, run_tests, wait_for, write_file
+from cluster import CALM, LEAT, Library, Skip, check, must_run, needs_root, run_tests, slow, wait_for, write_file
 from disks import MIB, Disks, command
 
 from loads import audited, end_of, stop
@@ -348,7 +348,7 @@ def stuck(cluster):
         settle(cluster)
 
 
-def slow(cluster):
+def slow_disk(cluster):
     """One follower's disk is slow: the others do not wait for it, and it catches up; the leader's does not
     cost leadership by itself."""
     with Disks(cluster, cluster.nodes, 96 * MIB) as disks:
@@ -406,22 +406,22 @@ def looked_at(cluster):
 
 
 TESTS = [
-    ("all disks are full", full_everywhere, SMALL),
-    ("a single node's disk is full", full_everywhere, {"count": 1, **SMALL}),
-    ("one disk of three is full", one_is_full, SMALL),
-    ("one node cannot make a log", one_cannot_make, SMALL),
-    ("a log that filled all disks is trimmed", trimmed_when_full, SMALL),
-    ("a log that filled a single node's disk is trimmed", trimmed_when_full, {"count": 1, **SMALL}),
-    ("a full follower hears of a trim", full_follower_hears_of_a_trim, SMALL),
-    ("a trim on a full follower counts from the end", trim_on_a_full_follower, SMALL),
-    ("retention keeps a log on its disk", retained, SMALL),
-    *((f"{which} under a running node", functools.partial(file_goes, which=which), SMALL)
+    (slow("all disks are full"), full_everywhere, SMALL),
+    (slow("a single node's disk is full"), full_everywhere, {"count": 1, **SMALL}),
+    (slow("one disk of three is full"), one_is_full, SMALL),
+    (slow("one node cannot make a log"), one_cannot_make, SMALL),
+    (slow("a log that filled all disks is trimmed"), trimmed_when_full, SMALL),
+    (slow("a log that filled a single node's disk is trimmed"), trimmed_when_full, {"count": 1, **SMALL}),
+    (slow("a full follower hears of a trim"), full_follower_hears_of_a_trim, SMALL),
+    (slow("a trim on a full follower counts from the end"), trim_on_a_full_follower, SMALL),
+    (slow("retention keeps a log on its disk"), retained, SMALL),
+    *((slow(f"{which} under a running node"), functools.partial(file_goes, which=which), SMALL)
       for which in ("journal truncated", "journal removed", "votes replaced", "segment truncated", "segment removed", "segment replaced")),
-    ("the file system becomes read-only", read_only, SMALL),
+    (slow("the file system becomes read-only"), read_only, SMALL),
     ("writes fail", io_error, SMALL),
-    ("the leader's disk is stuck", stuck, SMALL),
-    ("a follower's disk is slow", slow, {**SMALL, **CALM}),
-    ("other programs read the files", looked_at, SMALL),
+    (slow("the leader's disk is stuck"), stuck, SMALL),
+    (slow("a follower's disk is slow"), slow_disk, {**SMALL, **CALM}),
+    (slow("other programs read the files"), looked_at, SMALL),
 ]
 
 if __name__ == "__main__":

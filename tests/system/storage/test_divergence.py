@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, check, run_tests, wait_for
+from cluster import LEAT, check, run_tests, slow, wait_for
 from members import lead
 from replicas import (SMALL, append, inspect, journal_records, leat, lines, must, overwrite, tail, wait_for_records,
                       zero_journal_from)
@@ -275,14 +275,16 @@ def divergence_below_the_leaders_runs(cluster):
 
 if __name__ == "__main__":
     sys.exit(run_tests([
-        ("vote slots reveal lost journal records", vote_slots_reveal_lost_records, SMALL),
-        ("segments reveal lost journal records", segments_reveal_lost_records, SMALL),
+        (slow("vote slots reveal lost journal records"), vote_slots_reveal_lost_records, SMALL),
+        (slow("segments reveal lost journal records"), segments_reveal_lost_records, SMALL),
         ("an arena that was kept covers lost journal records", kept_arena_covers_lost_records, {**SMALL, "count": 1}),
-        ("an election that needs a torn journal waits for the absent node", torn_record_waits_for_the_absent, SMALL),
-        ("zeroed records that nothing reveals make the election wait", zeros_without_a_witness_wait_for_the_absent,
+        (slow("an election that needs a torn journal waits for the absent node"), torn_record_waits_for_the_absent,
+         SMALL),
+        (slow("zeroed records that nothing reveals make the election wait"),
+         zeros_without_a_witness_wait_for_the_absent,
          SMALL),
         ("torn records on all nodes need no operator", torn_records_everywhere_need_no_operator, SMALL),
-        ("an election after a plain power cut does not wait", intact_journal_does_not_wait, SMALL),
+        (slow("an election after a plain power cut does not wait"), intact_journal_does_not_wait, SMALL),
         ("a diverged replica stops serving and is rebuilt", diverged_replica_stops_and_is_rebuilt, SMALL),
-        ("divergence is found below the runs that the leader knows", divergence_below_the_leaders_runs, SMALL),
+        (slow("divergence is found below the runs that the leader knows"), divergence_below_the_leaders_runs, SMALL),
     ]))

@@ -6,7 +6,7 @@ import sys
 import time
 
 import folders  # noqa: F401
-from cluster import LEAT, check, must_run, run_tests, wait_for
+from cluster import LEAT, check, must_run, run_tests, slow, wait_for
 from loads import load, settle, stop
 
 
@@ -234,23 +234,23 @@ def follower_catches_up_from_disk(cluster):
 
 
 TESTS = [
-    ("three clients on three nodes", all_is_well, {}),
+    (slow("three clients on three nodes"), all_is_well, {}),
     ("the leader is killed", leader_killed, {}),
-    ("the leader is killed again and again", leader_killed_again_and_again, {}),
-    ("a client's own node dies and comes back", client_follows_its_node, {}),
-    ("every node is killed", every_node_killed, {}),
-    ("a follower is paused", follower_paused, {}),
-    ("the leader is paused", leader_paused, {}),
-    ("a follower loses power", follower_loses_power, {}),
-    ("the leader loses power", leader_loses_power, {}),
+    (slow("the leader is killed again and again"), leader_killed_again_and_again, {}),
+    (slow("a client's own node dies and comes back"), client_follows_its_node, {}),
+    (slow("every node is killed"), every_node_killed, {}),
+    (slow("a follower is paused"), follower_paused, {}),
+    (slow("the leader is paused"), leader_paused, {}),
+    (slow("a follower loses power"), follower_loses_power, {}),
+    (slow("the leader loses power"), leader_loses_power, {}),
     ("the rack loses power", rack_loses_power, {}),
-    ("one dead and one amnesiac: no leader until accepted", one_dead_one_amnesiac, {}),
+    (slow("one dead and one amnesiac: no leader until accepted"), one_dead_one_amnesiac, {}),
     ("leadership is handed over", leadership_is_handed_over, {}),
     ("SIGTERM drains", sigterm_drains, {}),
     ("a follower catches up from disk", follower_catches_up_from_disk,
      {"segment": "1MiB", "arena": "4MiB", "window": "1MiB"}),
-    ("durable only: the leader is killed", lambda c: durable_only(c), {"replicated": False}),
-    ("five nodes: two are killed", lambda c: five_nodes(c), {"count": 5}),
+    (slow("durable only: the leader is killed"), lambda c: durable_only(c), {"replicated": False}),
+    (slow("five nodes: two are killed"), lambda c: five_nodes(c), {"count": 5}),
 ]
 
 

@@ -6,7 +6,7 @@ import shutil
 import sys
 
 import folders  # noqa: F401
-from cluster import check, run_tests, wait_for
+from cluster import check, run_tests, slow, wait_for
 from replicas import SEGMENT, SMALL, append, leat, lines, must, segment_files, tail, wait_for_records
 
 NO_SCRUB = {**SMALL, "scrub": "0"}  # a missing file is found without the scrub
@@ -121,9 +121,10 @@ def on_a_single_node(cluster):
 
 if __name__ == "__main__":
     sys.exit(run_tests([
-        ("the oldest segment is missing and the only running peer lags", oldest_segment_with_a_lagging_peer, NO_SCRUB),
+        (slow("the oldest segment is missing and the only running peer lags"), oldest_segment_with_a_lagging_peer,
+         NO_SCRUB),
         ("first, middle and last segments are repaired", any_segment_at_rest, NO_SCRUB),
-        ("a trimmed log without any file is rebuilt", all_segments_of_a_trimmed_log, NO_SCRUB),
-        ("segments that vanish under a running node are repaired", under_a_running_node, NO_SCRUB),
-        ("a single node reports the gap and takes appends", on_a_single_node, {**NO_SCRUB, "count": 1}),
+        (slow("a trimmed log without any file is rebuilt"), all_segments_of_a_trimmed_log, NO_SCRUB),
+        (slow("segments that vanish under a running node are repaired"), under_a_running_node, NO_SCRUB),
+        (slow("a single node reports the gap and takes appends"), on_a_single_node, {**NO_SCRUB, "count": 1}),
     ]))

@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import FAILED, LEAT, LEDGER, REPLACE, Library, check, read_file, run_tests, wait_for
+from cluster import FAILED, LEAT, LEDGER, REPLACE, Library, check, read_file, run_tests, slow, wait_for
 from loads import audited, end_of
 from tap import fresh_seed
 
@@ -368,15 +368,15 @@ def where_recovery_begins(cluster):
 
 
 TESTS = [
-    ("one of three, at rest", one_at_rest, SMALL),
-    ("two of five, at rest", two_at_rest, {"count": 5, **SMALL}),
-    ("one of three, running", while_running, SMALL),
-    ("two of five, running", while_running, {"count": 5, **SMALL}),
-    ("one of three, all of its files at rest", whole_directory, SMALL),
-    ("a follower catches up from damage", catching_up, SMALL),
-    ("a follower catches up from damage, no scrub", catching_up_unscrubbed, {**SMALL, "scrub": "0"}),
+    (slow("one of three, at rest"), one_at_rest, SMALL),
+    (slow("two of five, at rest"), two_at_rest, {"count": 5, **SMALL}),
+    (slow("one of three, running"), while_running, SMALL),
+    (slow("two of five, running"), while_running, {"count": 5, **SMALL}),
+    (slow("one of three, all of its files at rest"), whole_directory, SMALL),
+    (slow("a follower catches up from damage"), catching_up, SMALL),
+    (slow("a follower catches up from damage, no scrub"), catching_up_unscrubbed, {**SMALL, "scrub": "0"}),
     ("a reader is the first to meet damage, no scrub", met_by_a_reader, {**SMALL, "scrub": "0"}),
-    ("where recovery begins", where_recovery_begins, SMALL),
+    (slow("where recovery begins"), where_recovery_begins, SMALL),
 ]
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ import os
 import sys
 
 import folders  # noqa: F401
-from cluster import check, read_file, run_tests
+from cluster import check, read_file, run_tests, slow
 from disks import MIB
 from members import Load, ask, conclude, create, healthy, lead, placement, run, settings, spawn, until
 from replicas import lines
@@ -262,13 +262,14 @@ def readers_say_what_they_miss(cluster):
 
 TESTS = [
     ("a host goes on while the disk of its leader hangs", leaders_disk_hangs, settings()),
-    ("a host goes on if its leader's disk stops late in a segment", leaders_disk_hangs_late_in_a_segment, settings()),
+    (slow("a host goes on if its leader's disk stops late in a segment"), leaders_disk_hangs_late_in_a_segment,
+     settings()),
     ("the first reader on a host whose disk hangs reaches the end", first_reader_reaches_the_end, settings()),
     ("a host goes on with a full disk, also after a restart", full_disk_restarts, settings()),
-    ("a host uses a log that is created while its disk hangs", created_on_hung_disk, settings()),
-    ("a host uses a log that is created while its disk is full", created_on_full_disk, settings()),
-    ("a log's end does not go back when the replica returns", end_does_not_go_back, settings()),
-    ("a disk that hangs for good is healed", hung_disk_is_healed, settings(5, dead_after="2s")),
+    (slow("a host uses a log that is created while its disk hangs"), created_on_hung_disk, settings()),
+    (slow("a host uses a log that is created while its disk is full"), created_on_full_disk, settings()),
+    (slow("a log's end does not go back when the replica returns"), end_does_not_go_back, settings()),
+    (slow("a disk that hangs for good is healed"), hung_disk_is_healed, settings(5, dead_after="2s")),
     ("readers say when their node is hung or cut off", readers_say_what_they_miss, settings()),
 ]
 

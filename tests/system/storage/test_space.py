@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, Skip, check, run_tests, skip_unless_root
+from cluster import LEAT, Skip, check, run_tests, skip_unless_root, slow
 from disks import MIB, Disks
 from members import Load, add, ask, conclude, create, healthy, lead, placement, refused, run, settings, until, view
 from test_health import problems
@@ -201,15 +201,16 @@ def new_node_takes_replicas(cluster):
 NO_ROOM = {"budget": "4MiB"}  # for a tail cache that would stand in (test_sick_host.py)
 TESTS = [
     ("all disks are full: health fails, and reads and backups go on", all_disks_are_full, settings()),
-    ("all disks are full, and the leader's was first", lambda cluster: all_disks_are_full(cluster, True), settings()),
-    ("one disk is full: its node serves what it has, and counts for no quorum", one_disk_is_full,
+    (slow("all disks are full, and the leader's was first"), lambda cluster: all_disks_are_full(cluster, True),
+     settings()),
+    (slow("one disk is full: its node serves what it has, and counts for no quorum"), one_disk_is_full,
      settings(workers=2) | NO_ROOM),
-    ("a tail query on a full follower names the disk", tail_query_names_the_disk, settings() | NO_ROOM),
-    ("deleting the log that found no space ends the shortage", deleted_log_ends_the_shortage, settings(1)),
-    ("stuck disks fail health", disk_is_stuck, settings()),
+    (slow("a tail query on a full follower names the disk"), tail_query_names_the_disk, settings() | NO_ROOM),
+    (slow("deleting the log that found no space ends the shortage"), deleted_log_ends_the_shortage, settings(1)),
+    (slow("stuck disks fail health"), disk_is_stuck, settings()),
     ("moves, new logs and self-healing avoid a small disk", placement_knows_disks, settings(5, dead_after="1s")),
-    ("a log leaves a disk that is low", low_disk_is_relieved, settings(5, balance_after="300ms")),
-    ("a new node takes its share of the replicas", new_node_takes_replicas,
+    (slow("a log leaves a disk that is low"), low_disk_is_relieved, settings(5, balance_after="300ms")),
+    (slow("a new node takes its share of the replicas"), new_node_takes_replicas,
      settings(balance_after="300ms", mirror_idle="200ms")),
 ]
 

@@ -10,7 +10,7 @@ import sys
 import time
 
 import folders  # noqa: F401
-from cluster import CALM, LEAT, LEATD, check, must_run, run_tests, wait_for
+from cluster import CALM, LEAT, LEATD, check, must_run, run_tests, slow, wait_for
 from loads import audited, end_of, load, stop
 
 from replicas import overwrite, segment_files
@@ -346,17 +346,17 @@ def waits_for_disks(cluster):
 
 
 TESTS = [
-    ("a trim, and a follower that was down meanwhile", trimmed, SMALL),
+    (slow("a trim, and a follower that was down meanwhile"), trimmed, SMALL),
     ("a trim under a reader", trimmed_under_a_tail, SMALL),
-    ("a bit of the last segment flips", segment_damaged, CALM_SMALL),
-    ("a bit of the last segment flips while memory is whole", segment_damaged_with_memory, CALM_SMALL),
+    (slow("a bit of the last segment flips"), segment_damaged, CALM_SMALL),
+    (slow("a bit of the last segment flips while memory is whole"), segment_damaged_with_memory, CALM_SMALL),
     ("a bit of a sealed segment flips", sealed_segment_damaged, SMALL),
-    ("bits of the journal flip", journal_damaged, CALM_SMALL),
+    (slow("bits of the journal flip"), journal_damaged, CALM_SMALL),
     ("vote slots are damaged", votes_damaged, CALM_SMALL),
-    ("an old copy of a disk", old_copy, SMALL),
-    ("every replica is damaged", every_replica_damaged, SMALL),
-    ("who waits for disks does not poll", waits_for_disks, {**SMALL, "idle": "yield"}),
-    ("killed at random moments", killed_at_random, SMALL),
+    (slow("an old copy of a disk"), old_copy, SMALL),
+    (slow("every replica is damaged"), every_replica_damaged, SMALL),
+    (slow("who waits for disks does not poll"), waits_for_disks, {**SMALL, "idle": "yield"}),
+    (slow("killed at random moments"), killed_at_random, SMALL),
 ]
 
 if __name__ == "__main__":

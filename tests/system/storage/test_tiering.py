@@ -14,7 +14,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import IS_RACK, LEAT, PATIENCE, check, run_tests
+from cluster import IS_RACK, LEAT, PATIENCE, check, run_tests, slow
 from fake_store import FakeStore
 from members import MIB, add, ask, by_id, healthy, lead, placement, refused, replace, run, settings, spawn, until
 from objects import CREDENTIALS, HOST, KEEPER, KEY_ID, SECRET, Keeper, Store, exchange, flipped
@@ -580,25 +580,25 @@ TESTS = [
     ("uploads meet the rules of Object Lock and of Google's store", strict_stores, settings(1)),
     ("a deleted topic leaves no objects after new history ids", deletion_after_new_histories, settings(1)),
     ("a drill's keeper only reads the store, and its node gives no cut", drill, settings(1)),
-    ("a sweep removes the notes above its log's trim", notes_of_the_old_site, settings(1)),
+    (slow("a sweep removes the notes above its log's trim"), notes_of_the_old_site, settings(1)),
     ("credentials files are read as people save them", saved_credentials, settings(1)),
-    ("a log of ten times its local bytes outlasts its replicas and the store's faults", whole_life,
+    (slow("a log of ten times its local bytes outlasts its replicas and the store's faults"), whole_life,
      {**settings(), "memory": ", segment_cache: 4MiB"}),
-    ("topic readers and backups reach stored segments", topics_and_backups, settings(1)),
-    ("objects are deleted late, and never by a read-only keeper", deletion, settings(1)),
-    ("disks that an outage has filled get room when the store returns", full_disks, settings()),
-    ("the store's certificate is verified", https, settings(1)),
-    ("stored segments expire by age", age, settings(1)),
-    ("a forced recovery begins a new history", forced_recovery, settings()),
-    ("a restored data directory begins a new history", restored_directory, settings(1)),
-    ("a local cluster checks its keepers' store", local_cluster, settings(0)),
-    ("a keeper with another store uploads nothing, and a new leader knows of lost objects", another_store,
+    (slow("topic readers and backups reach stored segments"), topics_and_backups, settings(1)),
+    (slow("objects are deleted late, and never by a read-only keeper"), deletion, settings(1)),
+    (slow("disks that an outage has filled get room when the store returns"), full_disks, settings()),
+    (slow("the store's certificate is verified"), https, settings(1)),
+    (slow("stored segments expire by age"), age, settings(1)),
+    (slow("a forced recovery begins a new history"), forced_recovery, settings()),
+    (slow("a restored data directory begins a new history"), restored_directory, settings(1)),
+    (slow("a local cluster checks its keepers' store"), local_cluster, settings(0)),
+    (slow("a keeper with another store uploads nothing, and a new leader knows of lost objects"), another_store,
      settings()),
-    ("a backup continues without the oldest objects", backup_without_old_objects, settings(1)),
-    ("a partition that waits for the store holds no other back", stalled_partition, settings(1)),
-    ("a store that stalls counts as failing after one timeout", stalled_store, settings(1)),
-    ("large segments are uploaded in parts", large_objects, settings(1)),
-    ("credentials stay secret, and only the endpoint is contacted", credentials_and_endpoint, settings(1)),
+    (slow("a backup continues without the oldest objects"), backup_without_old_objects, settings(1)),
+    (slow("a partition that waits for the store holds no other back"), stalled_partition, settings(1)),
+    (slow("a store that stalls counts as failing after one timeout"), stalled_store, settings(1)),
+    (slow("large segments are uploaded in parts"), large_objects, settings(1)),
+    (slow("credentials stay secret, and only the endpoint is contacted"), credentials_and_endpoint, settings(1)),
 ]
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ import time
 import uuid
 
 import folders  # noqa: F401
-from cluster import BUILD, LEAT, LEATD, PATIENCE, check, read_file, run_tests, skip_unless_root, wait_for, write_file
+from cluster import BUILD, LEAT, LEATD, PATIENCE, check, read_file, run_tests, skip_unless_root, slow, wait_for, write_file
 from relay import crc32c
 
 ABUSE = os.path.join(BUILD, "tests", "system", "abuse")
@@ -488,18 +488,18 @@ def append_interrupted(cluster):
 TESTS = [
     ("configurations are refused by file and line", configurations, {}),
     ("directories are refused by name", directories, {}),
-    ("a directory that lost a part", parts_lost, {"count": 1}),
+    (slow("a directory that lost a part"), parts_lost, {"count": 1}),
     ("a refused start is heard", refused_aloud, {"count": 1}),
     ("a directory of another user", not_readable, {"count": 1}),
     ("notes for who measures", traces, {"count": 1, "trace": "1MiB"}),
     ("a worker that spins without a core", spins_without_a_core, {"count": 1, "idle": "spin"}),
-    ("a start that the host refuses", refused_by_the_host, {"count": 1}),
+    (slow("a start that the host refuses"), refused_by_the_host, {"count": 1}),
     ("format refuses", formatted_twice, {}),
-    ("a directory in use", in_use, {"count": 1}),
+    (slow("a directory in use"), in_use, {"count": 1}),
     ("what a start says", said_at_start, {"count": 1}),
     ("appends are refused", appends_refused, {"count": 1, "replicated": False}),
     ("a full ring loses nothing", ring_full, {"count": 1}),
-    ("clients are killed", clients_killed, {}),
+    (slow("clients are killed"), clients_killed, {}),
     ("the command line", wrong_calls, {"count": 1}),
     ("append is interrupted", append_interrupted, {"count": 1}),
 ]

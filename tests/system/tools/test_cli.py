@@ -20,7 +20,7 @@ import threading
 import time
 
 import folders  # noqa: F401
-from cluster import LEAT, LEATD, PATIENCE, check, must_run, read_file, run_tests, wait_for
+from cluster import LEAT, LEATD, PATIENCE, check, must_run, read_file, run_tests, slow, wait_for
 from members import on_terminal
 from test_sessions import Client
 
@@ -621,26 +621,26 @@ TESTS = [
     ("directories are made", directories, {"count": 1}),
     ("an append is interrupted", interrupted, {}),
     ("a slow input outlasts a restart of the node", slowly, {"count": 1}),
-    ("a tail whose node dies is not at the end", cut_short, {"count": 1, "segment": "1MiB", "arena": "2MiB",
+    (slow("a tail whose node dies is not at the end"), cut_short, {"count": 1, "segment": "1MiB", "arena": "2MiB",
                                                              "window": "512KiB", "largest_entry": "64KiB"}),
     ("a log is trimmed under a tail", torn, {"count": 1, "segment": "1MiB", "arena": "2MiB", "window": "512KiB",
                                              "largest_entry": "64KiB"}),
     ("a log that may come to be", create_unanswered, {"count": 1}),
-    ("logs come and go", logs, {}),
-    ("a change at a lagging node keeps the other settings", configured_at_a_lagging_node, {}),
+    (slow("logs come and go"), logs, {}),
+    (slow("a change at a lagging node keeps the other settings"), configured_at_a_lagging_node, {}),
     ("batches, conditions, fences", written, {}),
-    ("a log is read from a time", by_time, {"segment": "1MiB", "arena": "2MiB", "window": "512KiB",
+    (slow("a log is read from a time"), by_time, {"segment": "1MiB", "arena": "2MiB", "window": "512KiB",
                                             "largest_entry": "64KiB"}),
     ("a node is watched", watched, {"count": 1}),
-    ("a node with many logs is watched on a terminal", watched_on_a_terminal, {"count": 1}),
+    (slow("a node with many logs is watched on a terminal"), watched_on_a_terminal, {"count": 1}),
     ("tail ends each record on a terminal", records_end_on_a_terminal, {"count": 1}),
-    ("many sessions", many_sessions, {"count": 1}),
-    ("append waits for a busy node", waits_for_a_busy_node, {"count": 1}),
+    (slow("many sessions"), many_sessions, {"count": 1}),
+    (slow("append waits for a busy node"), waits_for_a_busy_node, {"count": 1}),
     ("bash completes", completed, {"count": 1}),
     ("round trips in every form, from each node", round_trips, {}),
     ("a log is followed", followed, {}),
     ("a cluster is looked at", looked_at, {}),
-    ("damage in any log", damaged, {"count": 1}),
+    (slow("damage in any log"), damaged, {"count": 1}),
 ]
 
 if __name__ == "__main__":

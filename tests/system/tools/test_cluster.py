@@ -14,7 +14,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import BUILD, LEAT, LEATD, PATIENCE, Cluster, check, read_file, run_tests, wait_for, write_file
+from cluster import BUILD, LEAT, LEATD, PATIENCE, Cluster, check, read_file, run_tests, slow, wait_for, write_file
 from tap import Skip
 
 
@@ -492,24 +492,24 @@ def help_and_completion(scratch):
 NO_NODES = {"count": 0}
 TESTS = [
     ("cluster: up, kill, start, stop, down, restart and purge", life, NO_NODES),
-    ("cluster: two side by side, in awkward directories", side_by_side, NO_NODES),
-    ("cluster: two side by side over udp", lambda scratch: side_by_side(scratch, "--net", "udp"), NO_NODES),
+    (slow("cluster: two side by side, in awkward directories"), side_by_side, NO_NODES),
+    (slow("cluster: two side by side over udp"), lambda scratch: side_by_side(scratch, "--net", "udp"), NO_NODES),
     ("cluster: signals no process that it did not start", foreign_processes, NO_NODES),
     ("cluster: a killed node is stopped while its lock lingers", lingering_lock, NO_NODES),
     ("cluster: a failed start shows the error and leaves nothing running", failed_start, NO_NODES),
     ("cluster: --purge deletes only what up made", only_its_own_files, NO_NODES),
     ("cluster: up finishes an interrupted creation", interrupted_creation, NO_NODES),
     ("cluster: wrong and contradicting options", refusals, NO_NODES),
-    ("cluster: replace a wiped node", wiped_node, NO_NODES),
-    ("cluster: replace a wiped node over udp", lambda scratch: wiped_node(scratch, "--net", "udp"), NO_NODES),
-    ("cluster: add and remove nodes", growth, NO_NODES),
-    ("cluster: an interrupted replacement is cancelled or resumed", interrupted_change, NO_NODES),
-    ("cluster: nine nodes", nine_nodes, NO_NODES),
-    ("cluster: small arenas in 64 MiB of /dev/shm", small_arenas, NO_NODES),
+    (slow("cluster: replace a wiped node"), wiped_node, NO_NODES),
+    (slow("cluster: replace a wiped node over udp"), lambda scratch: wiped_node(scratch, "--net", "udp"), NO_NODES),
+    (slow("cluster: add and remove nodes"), growth, NO_NODES),
+    (slow("cluster: an interrupted replacement is cancelled or resumed"), interrupted_change, NO_NODES),
+    (slow("cluster: nine nodes"), nine_nodes, NO_NODES),
+    (slow("cluster: small arenas in 64 MiB of /dev/shm"), small_arenas, NO_NODES),
     ("cluster: the library finds the default one", library_lookup, NO_NODES),
     ("cluster: small arenas take the backup of a usual cluster", restore_into_small_arenas, NO_NODES),
     ("cluster: a standby follows, and after its promotion the old nodes stay off", standby, NO_NODES),
-    ("cluster: a standby is added, and follows a new node", standby_through_changes, NO_NODES),
+    (slow("cluster: a standby is added, and follows a new node"), standby_through_changes, NO_NODES),
     ("cluster: help and completion", help_and_completion, NO_NODES),
 ]
 

@@ -11,7 +11,7 @@ import sys
 import time
 
 import folders  # noqa: F401
-from cluster import BUILD, PATIENCE, check, must_run, run_tests, skip_unless_root, wait_for, write_file
+from cluster import BUILD, PATIENCE, check, must_run, run_tests, skip_unless_root, slow, wait_for, write_file
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..")
 DEMO = os.path.join(ROOT, "tools", "demo.sh")
@@ -205,17 +205,17 @@ def not_installable(cluster):
 
 TESTS = [
     ("demo.sh over memif", memif, {}),
-    ("demo.sh with a container's limits", in_a_container, {}),
-    ("demo.sh with all measurements", measured, {}),
-    ("demo.sh over memif, unprivileged, replicated", memif_unprivileged, {}),
-    ("demo.sh over af_packet", af_packet, {}),
-    ("demo.sh over af_packet, unprivileged", af_packet_unprivileged, {}),
-    ("demo.sh --keep", kept, {}),
-    ("demo.sh --keep makes the default cluster, without io_uring", kept_as_default, {}),
-    ("demo.sh --keep over af_packet", kept_with_its_network, {}),
-    ("demo.sh interrupted", interrupted, {}),
+    (slow("demo.sh with a container's limits"), in_a_container, {}),
+    (slow("demo.sh with all measurements"), measured, {}),
+    (slow("demo.sh over memif, unprivileged, replicated"), memif_unprivileged, {}),
+    (slow("demo.sh over af_packet"), af_packet, {}),
+    (slow("demo.sh over af_packet, unprivileged"), af_packet_unprivileged, {}),
+    (slow("demo.sh --keep"), kept, {}),
+    (slow("demo.sh --keep makes the default cluster, without io_uring"), kept_as_default, {}),
+    (slow("demo.sh --keep over af_packet"), kept_with_its_network, {}),
+    (slow("demo.sh interrupted"), interrupted, {}),
     ("demo.sh refuses", wrong, {}),
-    ("demo.sh without a package", not_installable, {}),
+    (slow("demo.sh without a package"), not_installable, {}),
 ]
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, PATIENCE, Options, check, leat, library, read_file, run_tests, wait_for
+from cluster import LEAT, PATIENCE, Options, check, leat, library, read_file, run_tests, slow, wait_for
 from members import lead
 
 MIB = 1 << 20
@@ -254,14 +254,14 @@ def clients_gave_up(cluster):
 
 ONE = {"count": 1, **SMALL}
 sys.exit(run_tests([
-    ("the log that is too many is refused", one_log_too_many, ONE),
+    (slow("the log that is too many is refused"), one_log_too_many, ONE),
     ("writes over many segments stay within the budget", writes_over_many_segments,
      {**ONE, "arena": "64MiB", "window": "16MiB"}),
     ("the soft limit of open files is raised", soft_limit_is_raised, ONE),
-    ("one node has a lower limit", lower_limit_on_one_node, SMALL),
+    (slow("one node has a lower limit"), lower_limit_on_one_node, SMALL),
     ("clients cannot take the logs' descriptors", too_many_clients, ONE),
     ("the limit is lowered under a running node", limit_lowered_while_running, ONE),
-    ("clients that gave up get no rings", clients_gave_up, ONE),
+    (slow("clients that gave up get no rings"), clients_gave_up, ONE),
     ("arenas are removed", arenas_removed, ONE),
     ("the control socket is removed", control_socket_removed, ONE),
     ("the identity and the locks are removed", identity_and_locks_removed, {**ONE, "workers": 2}),

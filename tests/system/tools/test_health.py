@@ -8,7 +8,7 @@ import sys
 import time
 
 import folders  # noqa: F401
-from cluster import CALM, check, run_tests
+from cluster import CALM, check, run_tests, slow
 from members import Load, ask, by_id, create, healthy, move, placement, refused, run, settings, until, view
 from test_encryption import authority, cert, count, put, serials
 from test_encryption import start as start_encrypted
@@ -189,12 +189,13 @@ def certificates_keep_the_quorum(cluster):
 TESTS = [
     ("the spread over racks is restored after an outage", racks_are_restored,
      settings(5, racks="abcab", dead_after="1s", mirror_idle="200ms")),
-    ("a pinned log stays in a crowded rack, and health reports it", pin_is_kept, settings(5, racks="abcab")),
-    ("slow disks and the commits that they delay fail health", slow_disks, settings() | {"election": "[50ms, 100ms]"}),
-    ("disks are slow within an election timeout too", slow_disks, settings() | CALM),
-    ("disks that stall again and again fail health between their stalls", stalling_disks, settings()),
-    ("slow commits fail health, whatever their cause", slow_commits_without_a_cause, settings() | CALM),
-    ("an undecided transaction blocks a log", undecided_transaction, settings()),
+    (slow("a pinned log stays in a crowded rack, and health reports it"), pin_is_kept, settings(5, racks="abcab")),
+    (slow("slow disks and the commits that they delay fail health"), slow_disks,
+     settings() | {"election": "[50ms, 100ms]"}),
+    (slow("disks are slow within an election timeout too"), slow_disks, settings() | CALM),
+    (slow("disks that stall again and again fail health between their stalls"), stalling_disks, settings()),
+    (slow("slow commits fail health, whatever their cause"), slow_commits_without_a_cause, settings() | CALM),
+    (slow("an undecided transaction blocks a log"), undecided_transaction, settings()),
     ("a revocation or a CA that would end the quorum is refused", certificates_keep_the_quorum, settings()),
 ]
 

@@ -15,7 +15,7 @@ import sys
 import urllib.parse
 
 import folders  # noqa: F401
-from cluster import BUILD, LEATD, PATIENCE, Options, check, library, must_run, run_tests
+from cluster import BUILD, LEATD, PATIENCE, Options, check, library, must_run, run_tests, slow
 from members import address, create, healthy, lead, run, settings, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -242,7 +242,7 @@ TESTS = [
     ("the watchdog and metrics work beside 256 clients", clients_hold_every_connection, settings(1)),
     ("a node and a keeper work and stop while nobody reads their output", blocked_output, settings(1)),
     ("silent connections keep no request out", silent_connections, settings(1)),
-    ("Prometheus alerts when a node is killed", prometheus_alerts, settings()),
+    (slow("Prometheus alerts when a node is killed"), prometheus_alerts, settings()),
 ]
 
 if __name__ == "__main__":

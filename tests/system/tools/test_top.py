@@ -15,7 +15,7 @@ import tempfile
 import termios
 
 import folders  # noqa: F401
-from cluster import LEAT, PATIENCE, check, must_run, run_tests
+from cluster import LEAT, PATIENCE, check, must_run, run_tests, slow
 from members import add_client, address, ask, by_id, create, move, placement, run, settings, until
 
 SIZES = ("--segment", "4MiB", "--arena", "16MiB", "--timeout", 30 * PATIENCE)
@@ -262,11 +262,11 @@ if __name__ == "__main__":
     sys.exit(run_tests([
         ("the snapshot folds logs and measures them", snapshot_folds_and_measures,
          {**settings(), "segment": "4MiB", "arena": "16MiB", "window": "4MiB"}),
-        ("a client node shows every figure, and copies no partition", a_client_node_sees_all,
+        (slow("a client node shows every figure, and copies no partition"), a_client_node_sees_all,
          {**settings(1, workers=2), "segment": "4MiB", "arena": "16MiB", "window": "4MiB"}),
-        ("a topic of 257 partitions has its lag", a_wide_topic_has_its_lag, settings(1)),
+        (slow("a topic of 257 partitions has its lag"), a_wide_topic_has_its_lag, settings(1)),
         ("the rows fit in 80 columns", rows_fit_in_80_columns, settings()),
         ("the terminal survives resizes and its node, and is restored", terminal_survives, settings(1)),
         ("the page is read-only and guarded", page_is_guarded, settings(1)),
-        ("a browser follows a leader's kill", browser_follows_a_kill, settings()),
+        (slow("a browser follows a leader's kill"), browser_follows_a_kill, settings()),
     ]))

@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 
 import folders  # noqa: F401
-from cluster import LEAT, LEATD, PATIENCE, check, run_tests, wait_for
+from cluster import LEAT, LEATD, PATIENCE, check, run_tests, slow, wait_for
 
 MIB, GIB, MINUTE = 1 << 20, 1 << 30, 60 * 10**9
 SMALL = "--segment 1M"
@@ -316,14 +316,14 @@ def without_quorum(cluster):
 TESTS = [
     ("sizes and durations", amounts, {"count": 1}),
     ("where tail starts", tails, {"count": 1}),
-    ("the last records of a trimmed log", trimmed_tails, {"count": 1}),
+    (slow("the last records of a trimmed log"), trimmed_tails, {"count": 1}),
     ("CRLF separates batches", line_endings, {"count": 1}),
     ("keyed lines as editors save them", saved_lines, {"count": 1}),
     ("a bookmark file survives an editor", saved_bookmarks, {"count": 1}),
-    ("refusals name the cause", refusals, {"count": 1}),
+    (slow("refusals name the cause"), refusals, {"count": 1}),
     ("aliases and warnings", aliases_and_warnings, {"count": 1}),
     ("configurations", configurations, {"count": 1}),
-    ("commands report a missing quorum", without_quorum, {}),
+    (slow("commands report a missing quorum"), without_quorum, {}),
 ]
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import PATIENCE, Failure, check, run_tests, skip_unless_root
+from cluster import PATIENCE, Failure, check, run_tests, skip_unless_root, slow
 from members import by_id, create, healthy, move, placement, run, settings, until
 from transactions import PROGRAMS, forgotten, texts
 from wires import Wires, ip
@@ -191,8 +191,8 @@ def long(cluster):
 
 
 TESTS = [
-    ("transfers under a kill, a move and a pause", short, settings(5)),
-    ("transfers under kills, pauses, partitions and moves", long,
+    (slow("transfers under a kill, a move and a pause"), short, settings(5)),
+    (slow("transfers under kills, pauses, partitions and moves"), long,
      {**settings(5, workers=2), "addresses": [f"ip: 10.77.0.{i + 1}" for i in range(5)]}),
 ]
 

@@ -12,7 +12,7 @@ import struct
 import sys
 
 import folders  # noqa: F401
-from cluster import check, read_file, run_tests, watched, write_file
+from cluster import check, read_file, run_tests, slow, watched, write_file
 from followers import Bookmark, Feed, Follower, LogReader, TopicReader, bookmarks_of, log_feed, packed
 from members import ask, healthy, refused, run, settings, until
 from readers import DURABLE, attach, call, make
@@ -438,16 +438,16 @@ TESTS = [
     ("a restore takes readers back to the fork", a_restore_takes_readers_back_to_the_fork, settings(1)),
     ("leat tail keeps bookmarks", leat_tail_keeps_bookmarks, settings(1)),
     ("a reader that has read nothing has a witness", a_reader_that_has_read_nothing_has_a_witness, settings(1)),
-    ("a lost verdict makes a reader start over", a_lost_verdict_makes_a_reader_start_over, settings(1)),
-    ("a changed verdict is noticed behind a witness", a_changed_verdict_is_noticed_behind_a_witness, settings(1)),
-    ("readers of a compacted topic", compacted_topics, settings(1)),
-    ("an image relies on later records", an_image_relies_on_later_records, settings(1)),
-    ("a missed deletion is reported", a_missed_deletion_is_reported, settings(1)),
-    ("partitions come and go", partitions_come_and_go, settings(1)),
+    (slow("a lost verdict makes a reader start over"), a_lost_verdict_makes_a_reader_start_over, settings(1)),
+    (slow("a changed verdict is noticed behind a witness"), a_changed_verdict_is_noticed_behind_a_witness, settings(1)),
+    (slow("readers of a compacted topic"), compacted_topics, settings(1)),
+    (slow("an image relies on later records"), an_image_relies_on_later_records, settings(1)),
+    (slow("a missed deletion is reported"), a_missed_deletion_is_reported, settings(1)),
+    (slow("partitions come and go"), partitions_come_and_go, settings(1)),
     ("a trim is reported once", a_trim_is_reported_once, settings(1)),
-    ("a rollback of the directory is noticed", a_rollback_of_the_directory_is_noticed, settings(1)),
-    ("a recovery forks at the commit", a_recovery_forks_at_the_commit, settings(5)),
-    ("restores and recoveries at random points", forks_at_random_points, settings(3)),
+    (slow("a rollback of the directory is noticed"), a_rollback_of_the_directory_is_noticed, settings(1)),
+    (slow("a recovery forks at the commit"), a_recovery_forks_at_the_commit, settings(5)),
+    (slow("restores and recoveries at random points"), forks_at_random_points, settings(3)),
 ]
 
 if __name__ == "__main__":

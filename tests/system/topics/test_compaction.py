@@ -13,7 +13,7 @@ import urllib.error
 import urllib.request
 
 import folders  # noqa: F401
-from cluster import BUILD, LEAT, PATIENCE, Cluster, check, library, run_tests, write_file
+from cluster import BUILD, LEAT, PATIENCE, Cluster, check, library, run_tests, slow, write_file
 from members import MIB, ask, by_id, healthy, move, private_bytes, refused, run, settings, until
 from readers import TIMEOUT, attach, call, make
 from test_clock import WallClock
@@ -384,14 +384,14 @@ TESTS = [
     ("each key's newest record stays as it was", newest_records_stay, settings(1)),
     ("young records and new tombstones stay", lag_and_tombstones, settings(1)),
     ("the keeper compacts, and reports a loss", the_keeper_works_by_itself, settings(1)),
-    ("a size limit and a longest lag make a compaction due", limits_make_a_compaction_due, settings(1)),
+    (slow("a size limit and a longest lag make a compaction due"), limits_make_a_compaction_due, settings(1)),
     ("health and a metric report compaction that does not happen", overdue_is_reported, settings(1)),
-    ("a grown topic keeps its tombstones under any settings", grown_topic, settings(1)),
-    ("a retention uncovers no older value in a grown topic", grown_topic_expires, settings(1)),
+    (slow("a grown topic keeps its tombstones under any settings"), grown_topic, settings(1)),
+    (slow("a retention uncovers no older value in a grown topic"), grown_topic_expires, settings(1)),
     ("backups hold the table", backups_hold_the_table, settings(1)),
-    ("another partition's image is ignored", another_partitions_image, settings(1)),
-    ("a partition that a recovery emptied goes on at the cut", a_recovery_empties_the_partition, settings()),
-    ("a million keys under kills", a_million_keys, settings()),
+    (slow("another partition's image is ignored"), another_partitions_image, settings(1)),
+    (slow("a partition that a recovery emptied goes on at the cut"), a_recovery_empties_the_partition, settings()),
+    (slow("a million keys under kills"), a_million_keys, settings()),
 ]
 
 if __name__ == "__main__":

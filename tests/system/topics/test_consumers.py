@@ -6,7 +6,7 @@ import sys
 import time
 
 import folders  # noqa: F401
-from cluster import PATIENCE, check, run_tests
+from cluster import PATIENCE, check, run_tests, slow
 from members import MIB, ask, create, run, settings, spawn, until
 from test_backup import append, records, remove
 from test_recover import lose, recover_all
@@ -171,11 +171,11 @@ def opened_without_a_leader(cluster):
 
 TESTS = [
     ("a consumer keeps its offsets when its log is restored", restored_source, settings(1)),
-    ("a consumer keeps its offsets when no restored record is left", restored_without_old_records, settings(1)),
-    ("a consumer starts again in an earlier history", earlier_history, settings(1)),
+    (slow("a consumer keeps its offsets when no restored record is left"), restored_without_old_records, settings(1)),
+    (slow("a consumer starts again in an earlier history"), earlier_history, settings(1)),
     ("the offsets of release 0.2.0 are kept and checked", offsets_of_release_2, settings(1)),
-    ("a consumer gets the new records of a partition that a recovery emptied", lost_partition, settings()),
-    ("a consumer that opens without a leader skips nothing", opened_without_a_leader, settings()),
+    (slow("a consumer gets the new records of a partition that a recovery emptied"), lost_partition, settings()),
+    (slow("a consumer that opens without a leader skips nothing"), opened_without_a_leader, settings()),
 ]
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ import sys
 import threading
 
 import folders  # noqa: F401
-from cluster import PATIENCE, check, run_tests
+from cluster import PATIENCE, check, run_tests, slow
 from members import ask, create, healthy, move, refused, run, settings, spawn, until
 from test_recover import lose, recover_all
 from test_topics import numbers_of, produce, program, records, topic
@@ -221,9 +221,9 @@ TESTS = [
     ("members share a topic while it grows", members_share_a_topic, settings(1)),
     ("a paused or dead member loses its partitions", a_paused_member_is_replaced, settings(1)),
     ("a group's offsets are reset", offsets_are_reset, settings(1)),
-    ("a group that cannot be read is not deleted", an_unread_group_is_not_deleted, settings()),
-    ("a group survives a move, a restore and a recovery", a_group_survives, settings()),
-    ("four members copy a growing topic exactly once", exactly_once, settings()),
+    (slow("a group that cannot be read is not deleted"), an_unread_group_is_not_deleted, settings()),
+    (slow("a group survives a move, a restore and a recovery"), a_group_survives, settings()),
+    (slow("four members copy a growing topic exactly once"), exactly_once, settings()),
 ]
 
 if __name__ == "__main__":

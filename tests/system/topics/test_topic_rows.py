@@ -6,7 +6,7 @@ import shutil
 import sys
 
 import folders  # noqa: F401
-from cluster import check, run_tests
+from cluster import check, run_tests, slow
 from members import MIB, ask, create, healthy, refused, run, settings, until
 from test_recover import lose, recover_all
 from test_topics import log_names, numbers_of, produce, records, topic
@@ -143,12 +143,12 @@ def the_catalogue_outgrows_a_segment(cluster):
 
 TESTS = [
     ("a restore keeps labels, settings and offsets", a_restore_keeps_the_labels, settings(1)),
-    ("a restore to a time before a topic grew", a_restore_to_before_growing, settings(1)),
+    (slow("a restore to a time before a topic grew"), a_restore_to_before_growing, settings(1)),
     ("a new topic inherits no consumer and no group", a_new_topic_inherits_nothing, settings(1)),
     ("null values and creation times", envelopes, settings(1)),
-    ("a forced recovery draws new history ids", a_recovery_draws_history_ids, settings()),
-    ("a rollback draws new history ids", a_rollback_draws_history_ids, settings(1)),
-    ("the catalogue outgrows a segment", the_catalogue_outgrows_a_segment, settings()),
+    (slow("a forced recovery draws new history ids"), a_recovery_draws_history_ids, settings()),
+    (slow("a rollback draws new history ids"), a_rollback_draws_history_ids, settings(1)),
+    (slow("the catalogue outgrows a segment"), the_catalogue_outgrows_a_segment, settings()),
 ]
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ import sys
 import threading
 
 import folders  # noqa: F401
-from cluster import BUILD, CALM, LEAT, LEVEL_1, PATIENCE, check, run_tests, skip_unless_root, write_file
+from cluster import BUILD, CALM, LEAT, LEVEL_1, PATIENCE, check, run_tests, skip_unless_root, slow, write_file
 from members import ask, by_id, create, refused, run, settings, spawn, until
 
 HERE = os.path.join(BUILD, "tests", "system")
@@ -424,14 +424,15 @@ TESTS = [
     ("the library's calls", library_calls, settings(1)),
     ("keys and headers, and what old programs see", keys_and_headers, settings(1)),
     ("topics are created, changed and deleted", administration, {**settings(1), "budget": "64MiB"}),
-    ("concurrent and interrupted creates end in one topic", concurrent_creates, settings()),
+    (slow("concurrent and interrupted creates end in one topic"), concurrent_creates, settings()),
     ("consumers resume", consumers, settings(1)),
     ("other users cannot take a topic or a consumer", other_users, LEVEL_1 | settings(1, more=USERS)),
     ("leat txn commits all or nothing", txn_command, settings(1)),
-    ("leat txn ls shows what a transaction waits for", undecided_transactions, settings()),
-    ("the examples", examples, settings()),
-    ("a node's death interrupts only the partitions that it led", one_node_dies, {**settings(5, workers=2), **CALM}),
-    ("a backup holds a topic and its consumers", backup_and_restore, settings(1)),
+    (slow("leat txn ls shows what a transaction waits for"), undecided_transactions, settings()),
+    (slow("the examples"), examples, settings()),
+    (slow("a node's death interrupts only the partitions that it led"), one_node_dies,
+     {**settings(5, workers=2), **CALM}),
+    (slow("a backup holds a topic and its consumers"), backup_and_restore, settings(1)),
 ]
 
 if __name__ == "__main__":

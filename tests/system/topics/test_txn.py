@@ -8,7 +8,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import folders  # noqa: F401
-from cluster import LEVEL_1, PATIENCE, check, library, run_tests, skip_unless_root
+from cluster import LEVEL_1, PATIENCE, check, library, run_tests, skip_unless_root, slow
 from members import MIB, ask, create, healthy, lead, move, placement, refused, run, settings, spawn, until, view
 from transactions import PROGRAMS, Client, forgotten, texts, undecided, whole_streams
 
@@ -449,20 +449,20 @@ def forced_deletion(cluster):
 
 TESTS = [
     ("commit, abort, conditions and offsets", commits, settings()),
-    ("at most one of several rivals commits", rivals, settings()),
-    ("pipelined transactions over two workers and mirrors", pipelines, settings(workers=2)),
-    ("pipelined transactions while leaders change", leaders_change, settings(workers=2)),
-    ("64 logs", many_logs, settings(workers=2)),
-    ("notes reach a log that has moved", moved_log, settings(mirror_idle="100ms")),
-    ("the largest parts through a follower", large_parts, settings()),
+    (slow("at most one of several rivals commits"), rivals, settings()),
+    (slow("pipelined transactions over two workers and mirrors"), pipelines, settings(workers=2)),
+    (slow("pipelined transactions while leaders change"), leaders_change, settings(workers=2)),
+    (slow("64 logs"), many_logs, settings(workers=2)),
+    (slow("notes reach a log that has moved"), moved_log, settings(mirror_idle="100ms")),
+    (slow("the largest parts through a follower"), large_parts, settings()),
     ("refused transactions append nothing", refusals, LEVEL_1 | settings(1, more=f"clients: {{uids: [{USER}]}}\n")),
     ("tails and fences wait for an undecided transaction", waiting, settings()),
-    ("a departed client's undecided part delays no other client", departed_client, settings()),
+    (slow("a departed client's undecided part delays no other client"), departed_client, settings()),
     ("a commit outlives its client's node", node_restarts, settings()),
-    ("a lock survives a restart", lock_survives, settings()),
-    ("an undecided transaction survives appends, a trim, a restart and a move", long_undecided, settings()),
+    (slow("a lock survives a restart"), lock_survives, settings()),
+    (slow("an undecided transaction survives appends, a trim, a restart and a move"), long_undecided, settings()),
     ("a transaction aborts when a part is lost", lost_part, settings()),
-    ("late parts are refused", late_part, settings()),
+    (slow("late parts are refused"), late_part, settings()),
     ("a deletion waits for an undecided transaction", deletion_waits, settings()),
     ("a forced deletion frees the other log", forced_deletion, settings()),
 ]

@@ -4,7 +4,7 @@
 import sys
 
 import folders  # noqa: F401
-from cluster import check, run_tests
+from cluster import check, run_tests, slow
 from links import cut, enter_namespace, mend
 from members import ask, create, lead, run, settings, until
 from transactions import Client, forgotten, texts, undecided
@@ -118,7 +118,7 @@ def deletion_over_a_cut_link(cluster):
 CALM = {"election": "[600ms, 1200ms], heartbeat: 30ms"}
 PROMPT = {"election": "[400ms, 800ms], heartbeat: 30ms"}  # elects a leader before a patient one steps down
 TESTS = [
-    ("a deposed leader's question splits no transaction", deposed_leader, settings(5) | PROMPT),
+    (slow("a deposed leader's question splits no transaction"), deposed_leader, settings(5) | PROMPT),
     ("transactions are decided over one and two relays", line_of_nodes, settings(5) | CALM),
     ("a log is deleted while log 0's leader cannot reach its leader", deletion_over_a_cut_link, settings() | CALM),
 ]
