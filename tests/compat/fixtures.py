@@ -12,11 +12,20 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent), str(HERE.parent / "system")]
 from build_cache import cached  # noqa: E402
-from cluster import LEAT, PATIENCE, check  # noqa: E402
+from cluster import LEAT, PATIENCE, check, wait_for  # noqa: E402
 from transactions import Client  # noqa: E402
 
-RELEASES = sorted(path.parent for path in HERE.glob("*/libleat.abi"))
+# The folders of 0.1.0 to 0.6.0. Each has that release's data, and the last also its interfaces.
+RELEASES = [HERE / name for name in ("b7d519a", "5ebc2217", "ac792840", "2d2b54e3", "c865fc31", "46ba8c5c", "4cd84a92")]
+PREVIOUS, PREVIOUS_COMMIT = RELEASES[-1], "19685c2d"
 BOOT_ID = "00000000-0000-4000-8000-00000000b007"
+
+
+def stored(name, count):
+    """The releases that have this file. A fixture that is lost must not take its tests along."""
+    found = sorted(path.parent for path in HERE.glob(f"*/{name}") if path.parent in RELEASES)
+    check(len(found) == count, f"{len(found)} releases have {name}, expected {count}")
+    return found
 
 
 def run(*words, data=b""):
@@ -28,6 +37,12 @@ def leat(node, *words, code=0, data=b""):
     done = run("--socket", node.socket, "--json", *words, data=data)
     check(done.returncode == code, f"leat {words}: exit code {done.returncode}, not {code}: {done.stderr}")
     return [json.loads(line) for line in done.stdout.splitlines()]
+
+
+def raised(node):
+    """Waits until a stored cluster has the feature level that programs need."""
+    wait_for(lambda: run("--socket", node.socket, "node", "upgrade").returncode == 0, "the raise", every=0.1)
+    return node
 
 
 def record(log, offset):
@@ -114,9 +129,3 @@ def unpack_backup(cluster, fixture, has_gap=False):
     shutil.unpack_archive(HERE / fixture / "backup.tar.xz", dest)
     verify("backup", "--verify", dest, code=5 if has_gap else 0)
     return dest
-
-
-def record_backup(dest, fixture, contents):
-    (HERE / fixture).mkdir()
-    (HERE / fixture / "logs.json").write_text(json.dumps(contents, indent=1) + "\n", encoding="utf-8")
-    shutil.make_archive(HERE / fixture / "backup", "xztar", dest)

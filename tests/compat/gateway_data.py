@@ -20,7 +20,7 @@ from clients import connect, equal, error_of, new_database, rows  # noqa: E402
 from gateways import PATIENCE, Gateway, check, program, wait_for  # noqa: E402
 from resp import Client, code_of  # noqa: E402
 
-SETTINGS = members.settings(1) | {"feature_level": 1}
+SETTINGS = members.settings(1)
 KINDS = "kv", "sql"
 USER, PASSWORD = "ann", "an old password"
 YEAR_2100_MS = 4102444800000
@@ -86,8 +86,7 @@ def write_counter(node, counter):
     leat(node, "append", "--log", "counter", "--raw", "--size", 50000, data=b"x" * 1200000)
     end = leat(node, "tail-position", "counter")[0]["next_offset"]
     count(counter, node, "snapshot", 30)
-    force = ["--force"] if b"--force" in members.run(node, "log", "trim", "--help").stdout else []  # since 0.3.0
-    leat(node, "log", "trim", "counter", "--offset", end - 1, *force)
+    leat(node, "log", "trim", "counter", "--offset", end - 1, "--force")
     wait_for(lambda: is_trimmed(node, "counter"), "the trim of log counter")
 
 

@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds a release's programs from the git history, once for each commit."""
+"""Builds the previous release's programs from the git history, once."""
 import os
 import subprocess
 from pathlib import Path
 
-from fixtures import HERE
+from fixtures import HERE, PREVIOUS, PREVIOUS_COMMIT
 from build_cache import cached, installed, locked
 from cluster import Skip, check
 
-FOLDER = "build-test/plain"  # the same for all releases, so that the compiler cache knows the unchanged files
+FOLDER = "build-test/plain"
 PROGRAMS = "tools/leat", "tools/leatd", "tests/system/ledger", "tests/system/transact"
 PATH = "/usr/sbin:/usr/bin:/sbin:/bin"  # a release was written for Debian's compiler and Python
 
@@ -18,9 +18,9 @@ def call(*words, cwd):
     check(done.returncode == 0, f"{' '.join(map(str, words))}: {done.stdout[-2000:]} {done.stderr[-2000:]}")
 
 
-def release_build(commit, programs=PROGRAMS):
-    """The folder that has `programs`. $LEAT_RELEASE_<commit> may name one that exists."""
-    variable, root = f"LEAT_RELEASE_{commit}", HERE.parent.parent
+def release_build(programs=PROGRAMS):
+    """The folder that has `programs`. $LEAT_RELEASE_<its folder here> may name one that exists."""
+    commit, variable, root = PREVIOUS_COMMIT, f"LEAT_RELEASE_{PREVIOUS.name}", HERE.parent.parent
     if variable in os.environ:
         return Path(os.environ[variable]).resolve()
 
@@ -28,8 +28,7 @@ def release_build(commit, programs=PROGRAMS):
         if subprocess.run(["git", "cat-file", "-e", commit], cwd=root, capture_output=True).returncode != 0:
             raise Skip(f"needs commit {commit} in the git history, or a build of it in ${variable}")
         call("sh", "-c", 'git archive "$0" | tar -x -C "$1"', commit, source, cwd=root)
-        has_option = "'tests'" in (source / "meson_options.txt").read_text(encoding="utf-8")
-        call("meson", "setup", FOLDER, *["-Dtests=true"] * has_option, "-Doptimization=2", "-Ddebug=false", cwd=source)
+        call("meson", "setup", FOLDER, "-Dtests=true", "-Doptimization=2", "-Ddebug=false", cwd=source)
     source = cached(f"release-{commit}", [installed("cc", "meson", path=PATH)], configure)
     with locked(source.parent):
         call("ninja", "-C", FOLDER, *programs, cwd=source)

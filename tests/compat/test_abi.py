@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""libleat.so.0 and libleat-service.so.0 keep the ABI of each release, and the check notices when they do not."""
+"""Both shared libraries keep the ABI of the previous release, and the check notices when they do not."""
 import shutil
 import subprocess
 import sys
@@ -8,7 +8,7 @@ from functools import cache, cached_property, partial
 from pathlib import Path
 
 import abi
-from fixtures import HERE, RELEASES, check
+from fixtures import HERE, PREVIOUS, check
 from build_cache import cached, digest, installed
 from cluster import BUILD
 from tap import run_tests
@@ -17,8 +17,6 @@ ROOT = HERE.parent.parent
 MAP = ROOT / "client/libleat.map"
 SERVICE = ROOT / "service/include"
 PROTO = ROOT / "service/remote/leat.proto"
-SERVICE_RELEASES = [release for release in RELEASES if (release / "libleat-service.abi").exists()]
-FIRST, FIRST_WITH_SERVICE = HERE / "b7d519a", HERE / "5ebc2217"
 
 
 @cache
@@ -89,7 +87,7 @@ def changed_callbacks_are_caught(built, folder):
         "struct leat_machine {", "struct leat_machine { void (*inserted)(void);"), encoding="utf-8")
     users = abi.compile_service(ROOT, folder, header.parent.parent, naming="struct leat_machine")
     library = abi.link_service(built.service_objects | users, built.library, folder)
-    report = differences(FIRST_WITH_SERVICE, library, header.parent.parent)
+    report = differences(PREVIOUS, library, header.parent.parent)
     check("leat_machine" in report and "inserted" in report, f"abidiff says: {report}")
 
 
@@ -116,20 +114,20 @@ def changed_struct_is_caught(built, folder):
     users = [source for source in built.objects if "struct leat_limits" in (ROOT / source).read_text(encoding="utf-8")]
     objects = built.objects | abi.compile_sources(ROOT, users, folder, include)
     library = abi.link(objects, MAP, Path(folder, "libleat.so"))
-    report = differences(FIRST, library, Path(folder, "include"))
+    report = differences(PREVIOUS, library, Path(folder, "include"))
     check("leat_limits" in report and "inserted" in report, f"abidiff says: {report}")
 
 
 def removed_function_is_caught(built, folder):
     script = Path(folder, "libleat.map")
     script.write_text(MAP.read_text(encoding="utf-8").replace("leat_trim;", ""), encoding="utf-8")
-    report = differences(FIRST, abi.link(built.objects, script, Path(folder, "libleat.so")))
+    report = differences(PREVIOUS, abi.link(built.objects, script, Path(folder, "libleat.so")))
     check("1 Removed" in report and "leat_trim" in report, f"abidiff says: {report}")
 
 
 def changed_constant_is_caught(folder):
     include = edited_headers(folder, "LEAT_MAY_TRIM = 4", "LEAT_MAY_TRIM = 16")
-    changed = changed_constants(FIRST, include, folder)
+    changed = changed_constants(PREVIOUS, include, folder)
     check(changed == {"LEAT_MAY_TRIM 4"}, f"{changed}")
 
 
@@ -160,7 +158,7 @@ def cpp_program_compiles(release, _):
 
 @cache
 def inputs():
-    return digest([*(ROOT / part for part in ("include", "base", "client", "service")), *RELEASES,
+    return digest([*(ROOT / part for part in ("include", "base", "client", "service")), PREVIOUS,
                    *(HERE / name for name in ("abi.py", "test_abi.py", "libleat.suppr")), installed("gcc", "abidiff"),
                    *(str(sorted(symbols(Path(BUILD, name))))
                      for name in ("client/libleat.so", "service/libleat-service.so"))])
@@ -176,14 +174,11 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         built = Built(folder)
         return run_tests([(name, partial(once, name, test)) for name, test in [
-            *[(f"the ABI of {r.name} is kept", partial(is_kept, built, r)) for r in RELEASES],
-            *[(f"the constants of {r.name} are kept", partial(constants_are_kept, r)) for r in RELEASES],
-            *[(f"the ABI of {r.name}'s libleat-service is kept", partial(service_is_kept, built, r))
-              for r in SERVICE_RELEASES],
-            *[(f"the leat.proto of {r.name} is kept", partial(messages_are_kept, r))
-              for r in RELEASES if (r / "leat.proto").exists()],
-            *[(f"the C++ program of {r.name} compiles", partial(cpp_program_compiles, r))
-              for r in RELEASES if (r / "cpp_checks.cpp").exists()],
+            (f"the ABI of {PREVIOUS.name} is kept", partial(is_kept, built, PREVIOUS)),
+            (f"the constants of {PREVIOUS.name} are kept", partial(constants_are_kept, PREVIOUS)),
+            (f"the ABI of {PREVIOUS.name}'s libleat-service is kept", partial(service_is_kept, built, PREVIOUS)),
+            (f"the leat.proto of {PREVIOUS.name} is kept", partial(messages_are_kept, PREVIOUS)),
+            (f"the C++ program of {PREVIOUS.name} compiles", partial(cpp_program_compiles, PREVIOUS)),
             ("a changed field of leat.proto is caught", changed_field_is_caught),
             ("a changed table of callbacks is caught", partial(changed_callbacks_are_caught, built)),
             ("a changed struct is caught", partial(changed_struct_is_caught, built)),

@@ -7,16 +7,20 @@ import sys
 import tarfile
 from functools import partial
 
-from fixtures import (HERE, RELEASES, digest, leat, messages, read_log, record, records, restorable, run, set_boot_id,
-                      unpack, unpack_backup, verify)
-import make_format15
+from fixtures import (HERE, PREVIOUS, digest, leat, messages, raised, read_log, record, records, restorable, run,
+                      set_boot_id, stored, unpack, unpack_backup, verify)
 import members
+import standby_data
 import test_owners as owners
 from cluster import Cluster, Node, check, run_tests, slow
 from objects import Keeper, Store
 from test_backup import records as restored_records
 from test_backup_cut import completions_restore
 from test_tiering import dropped
+from test_topics import numbers_of, produce
+
+RELEASES = stored("clean.json", 7)
+JOURNAL_BYTES = 32 << 20
 
 
 def check_records(node, log, expected, level):
@@ -32,10 +36,10 @@ def check_records(node, log, expected, level):
     return end
 
 
-def unpack_nodes(cluster, fixture, ids=(), arenas=False):
-    manifest = json.loads((HERE / fixture / "cluster.json").read_text(encoding="utf-8"))
+def unpack_nodes(cluster, fixture, ids=(), arenas=False, name="cluster"):
+    manifest = json.loads((HERE / fixture / f"{name}.json").read_text(encoding="utf-8"))
     cluster.uuid, cluster.nodes = manifest["cluster"], [Node(cluster, i) for i in ids or manifest["nodes"]]
-    unpack(cluster, HERE / fixture / "cluster.tar.xz", arenas)
+    unpack(cluster, HERE / fixture / f"{name}.tar.xz", arenas)
     return manifest
 
 
@@ -96,6 +100,65 @@ def replaces_a_node(release, cluster):
              data=records(log, end, end + 1))
     one.start()
     members.conclude(cluster)
+
+
+def wrapped_journal_opens(release, cluster):
+    """The quiet log's tail was only in the journal, which had to repeat it before the ring came round."""
+    def check_logs():
+        for log, count in ends.items():
+            read = run("--socket", node.socket, "tail", "--log", log).stdout
+            ends[log] = read.count(b"\n")
+            check(ends[log] >= count and read == records(log, 0, ends[log]), f"log {log}: {ends[log]} of {count}")
+        check(not any(log["damaged"] for log in node.answer()["logs"]), "the node found damage")
+    ends = unpack_nodes(cluster, release, name="journal")["acknowledged"]
+    verify("verify", "--digest", cluster.nodes[0].data)
+    node, = start(cluster)
+    members.healthy(node)
+    check_logs()
+    while node.answer()["disk"]["journal_bytes"] < 1.25 * JOURNAL_BYTES:
+        leat(node, "append", "--in-flight", 4, data=records("default", ends["default"], ends["default"] + 2000))
+        ends["default"] += 2000
+    cluster.power_cycle()
+    members.healthy(node)
+    check_logs()
+    cluster.verify_digests()
+
+
+def check_old_topics(node):
+    """The consumer has read 30 of 40 records. Only the first of the three partitions of `half` was made."""
+    check(members.ask(node, "log", "info", "t.tc.c")["label"]["kind"] == "consumer", "the conversion")
+    check(numbers_of(leat(node, "tail", "--topic", "t", "--consumer", "c")) == list(range(30, 40)), "the offsets")
+    leat(node, "topic", "create", "half", "--partitions", 3, "--segment", "1MiB")
+    for name, first in ("t", 0), ("half", 40):
+        leat(node, "topic", "grow", name, "--partitions", 4)
+        produce(node, name, range(40, 60))
+        found = numbers_of(leat(node, "tail", "--topic", name, "--group", "g"))
+        check(found == list(range(first, 60)), f"a group of {name} reads {found}")
+    check(numbers_of(leat(node, "tail", "--topic", "t", "--consumer", "c")) == list(range(40, 60)), "the consumer")
+
+
+def old_topics_open(cluster):
+    unpack_nodes(cluster, "topics")
+    check_old_topics(raised(*start(cluster)))
+
+
+def old_topics_restore(cluster):
+    leat(node := cluster.start(), "restore", unpack_backup(cluster, "topics"))
+    check_old_topics(node)
+
+
+def continued_backup_restores(cluster):
+    """Release 0.2.0 has made the second run, and dropped the labels and the runs' numbers from the manifest."""
+    shutil.unpack_archive(HERE / "topics/continued.tar.xz", dest := f"{cluster.dir}/backup")
+    members.refused(node := cluster.start(), "restore", dest, "--topic", "w", saying=["release 0.2.0"], code=5)
+    for options, expected in (("--run", 1), [0]), ((), [0, 1]):
+        leat(node, "restore", dest, "--log", "a,b", *options)
+        owners.same([numbers_of(read_log(node, log)) for log in "ab"], [expected] * 2)
+
+
+def standby_becomes_a_node(folder, cluster):
+    cluster.uuid = json.loads((folder / "standby.json").read_text(encoding="utf-8"))["cluster"]
+    standby_data.check_drill(cluster, folder / "standby.tar.xz")
 
 
 def format9_opens(cluster):
@@ -238,7 +301,7 @@ def format15_opens(cluster):
     def check_logs():
         for log in "early", "late":
             found = [row["offset"] for row in read_log(node, log)]
-            check(found == list(range(make_format15.START, make_format15.END)), f"log {log}: {found}")
+            check(found == list(range(3, 50)), f"log {log}: {found}")
     unpack(cluster, HERE / "format15" / "cluster.tar.xz", arenas=False)
     node, = start(cluster)
     members.healthy(node)
@@ -335,6 +398,13 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("killed", True, "killed, with its arenas"))] + [
     *((slow(f"{release.name} replaces a node"), partial(replaces_a_node, release), members.settings())
       for release in RELEASES),
+    *((slow(f"{release.name} loses power with a full journal"), partial(wrapped_journal_opens, release), {"count": 0})
+      for release in stored("journal.json", 3)),
+    *((f"the standby of {name} becomes a node", partial(standby_becomes_a_node, folder), members.settings(0))
+      for name, folder in ((PREVIOUS.name, PREVIOUS), ("feature level 4", HERE / "standby_level4"))),
+    ("the topics of 0.2.0 are converted, and a half-made one is completed", old_topics_open, members.settings(0)),
+    ("their backup restores", old_topics_restore, members.settings(1)),
+    ("a backup that 0.2.0 has continued restores", continued_backup_restores, members.settings(1)),
     ("a transaction that 0.2.0 split is found", split_is_found, members.settings(0)),
     ("backup format 1 restores", backup1_restores, members.settings(1)),
     ("backup format 2 restores", backup2_restores, members.settings(1)),
@@ -349,6 +419,7 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     (slow("storage format 11's tiered log opens"), format11_tier_opens, members.settings(0)),
     ("32 grants of storage format 13 stay", further_grants_open, members.settings(0)),
     (slow("a client node of storage format 13 rejoins"), client_node_opens, members.settings(0)),
-    ("storage format 15 opens, and backup format 8 restores", format15_opens, make_format15.SETTINGS),
+    ("storage format 15 opens, and backup format 8 restores", format15_opens,
+     members.settings(1) | {"cluster": "5c1e9a40-7d2b-4f86-9b13-2e8a6d4c7f15"}),
     ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc")),
     ("storage format 10 opens", format10_opens, members.settings(0))]))

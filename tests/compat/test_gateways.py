@@ -8,18 +8,13 @@ from functools import partial
 import gateway_data
 import keyspace_data
 import service_data
-from fixtures import HERE, leat, unpack, unpack_backup, verify
+from fixtures import HERE, PREVIOUS, leat, raised, stored, unpack, unpack_backup, verify
 from cluster import BUILD, check, slow
 from gateways import Gateway, run_gateway_tests
 from resp import Client, expect
 from test_topics import records
 
-RELEASES = sorted(path.parent for path in HERE.glob("*/gateways.json"))
-
-
-def counter(release):
-    """The release's example, compiled against the release's headers."""
-    return os.path.join(BUILD, "tests/compat", f"counter-{release.name}")
+COUNTER, TALLY = (os.path.join(BUILD, f"tests/compat/{name}-previous") for name in ("counter", "tally"))
 
 
 def start(cluster, fixture):
@@ -28,17 +23,20 @@ def start(cluster, fixture):
     node = gateway_data.configure(cluster)
     unpack(cluster, fixture.with_suffix(".tar.xz"), arenas=False)
     node.start()
-    return cluster.leader(), manifest
+    return raised(cluster.leader()), manifest
+
+
+def keeps_interfaces(release, manifest, found):
+    missing = set(manifest["interfaces"] if release == PREVIOUS else ()) - found
+    check(not missing, f"options and metrics that are gone: {sorted(missing)}")
 
 
 def opens(release, cluster):
     node, manifest = start(cluster, release / "gateways")
     started = gateway_data.gateways(node, metrics=True)
-    gateway_data.check_and_continue(node, *started, counter(release))
-    if "leat-kafka --listen" in manifest["interfaces"]:
-        started.append(Gateway(node, "kafka", metrics=True).start())
-    missing = set(manifest["interfaces"]) - gateway_data.interfaces(node, started)
-    check(not missing, f"options and metrics that are gone: {sorted(missing)}")
+    gateway_data.check_and_continue(node, *started, COUNTER)
+    started.append(Gateway(node, "kafka", metrics=True).start())
+    keeps_interfaces(release, manifest, gateway_data.interfaces(node, started))
     dest = unpack_backup(cluster, release)
     logs = leat(node, "backup", dest)[0]["logs"]
     check(any(0 < log["copied_records"] < log["next_offset"] - log["first_offset"] for log in logs),
@@ -49,14 +47,12 @@ def opens(release, cluster):
 def restores(release, cluster):
     node = cluster.start()
     leat(node, "restore", unpack_backup(cluster, release))
-    gateway_data.check_and_continue(node, *gateway_data.gateways(node), counter(release))
+    gateway_data.check_and_continue(node, *gateway_data.gateways(node), COUNTER)
 
 
 def service_opens(release, cluster):
     node, manifest = start(cluster, release / "services")
-    tally = os.path.join(BUILD, "tests/compat", f"tally-{release.name}")
-    missing = set(manifest["interfaces"]) - service_data.check_and_continue(node, tally)
-    check(not missing, f"options and metrics that are gone: {sorted(missing)}")
+    keeps_interfaces(release, manifest, service_data.check_and_continue(node, TALLY))
 
 
 def keyspace_opens(version, cluster):
@@ -92,9 +88,9 @@ sys.exit(run_gateway_tests([("storage format 13 opens", format13_opens, gateway_
                             ("storage format 12 opens", format12_opens, gateway_data.SETTINGS),
                             *((f"a keyspace of version {version} opens", partial(keyspace_opens, version),
                                gateway_data.SETTINGS) for version in (2, 3, 4)),
-                            *((f"the service of {path.parent.name} opens", partial(service_opens, path.parent),
-                               service_data.SETTINGS) for path in sorted(HERE.glob("*/services.json")))] + [
-    test for release in RELEASES for test in (
+                            *((f"the service of {release.name} opens", partial(service_opens, release),
+                               service_data.SETTINGS) for release in stored("services.json", 2))] + [
+    test for release in stored("gateways.json", 6) for test in (
         (f"the gateways' data of {release.name} opens", partial(opens, release), gateway_data.SETTINGS),
-        (slow(f"its backup by {release.name} restores", release.name != "4cd84a92"), partial(restores, release),
+        (slow(f"its backup by {release.name} restores", release != PREVIOUS), partial(restores, release),
          gateway_data.SETTINGS))]))

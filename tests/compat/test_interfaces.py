@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Each release's programs, command lines, configuration files and standby still work."""
+"""The previous release's programs and command lines still work, and so do each release's configuration files."""
 import json
 import os
 import subprocess
@@ -9,31 +9,26 @@ from pathlib import Path
 
 import commands
 import standby_data
-from fixtures import RELEASES, run
-from cluster import BUILD, LEATD, PATIENCE, check, run_tests, slow
+from fixtures import PREVIOUS, RELEASES, run
+from cluster import BUILD, LEATD, PATIENCE, check, run_tests
 from members import settings
 
 ONE = {"count": 1, **commands.SETTINGS}
-SHOWN = {}  # releases with the same command lines share one run of them
 # The changelog's upgrade steps, applied to a release's lines.
 UPGRADED = {line: f"{line} {option}" for line, option in (
     ("leat cluster remove 3 --dir $DIR/local --timeout 60 --json", "--fewer-replicas"),)}
 
 
-def program_runs(release, is_upgraded, cluster):
-    node = cluster.start()
-    if is_upgraded:  # it then reads packed batches
-        check(run("node", "upgrade", "--socket", node.socket).returncode == 0, "no upgrade")
-    done = subprocess.run([os.path.join(BUILD, "tests/compat", f"program-{release.name}"), node.socket],
+def program_runs(cluster):
+    done = subprocess.run([os.path.join(BUILD, "tests/compat/program-previous"), cluster.start().socket],
                           capture_output=True, text=True, timeout=60 * PATIENCE)
     check(done.returncode == 0, f"exit code {done.returncode}: {done.stderr}")
 
 
-def commands_work(release, cluster):
-    recorded = json.loads((release / "commands.json").read_text(encoding="utf-8"))
+def commands_work(cluster):
+    recorded = json.loads((PREVIOUS / "commands.json").read_text(encoding="utf-8"))
     lines = tuple(UPGRADED.get(line, line) for line, _ in recorded)
-    tally = os.path.join(BUILD, "tests/compat", f"tally-{release.name}")
-    shown = SHOWN[lines] = SHOWN.get(lines) or list(commands.run(cluster, lines, tally))
+    shown = list(commands.run(cluster, lines, os.path.join(BUILD, "tests/compat/tally-previous")))
     wrong = [f"{line[:100]}: no longer {sorted(set(expected) - found)}"
              for (line, found), (_, expected) in zip(shown, recorded) if not found.issuperset(expected)]
     check(not wrong, "\n".join(wrong))
@@ -64,27 +59,16 @@ def configurations_work(release, cluster):
     check(run("tail", "--config", node.config).stdout == b"hello\n", "no record")
 
 
-def standby_manifest(release):
-    return json.loads((release / "standby.json").read_text(encoding="utf-8"))
-
-
-def standby_becomes_a_node(release, cluster):
-    cluster.uuid = standby_manifest(release)["cluster"]
-    standby_data.check_drill(cluster, release / "standby.tar.xz")
-
-
-def standby_keeps_its_metrics(release, cluster):
-    missing = set(standby_manifest(release)["interfaces"]) - standby_data.write(cluster)
+def standby_keeps_its_metrics(cluster):
+    recorded = json.loads((PREVIOUS / "standby.json").read_text(encoding="utf-8"))
+    missing = set(recorded["interfaces"]) - standby_data.write(cluster)
     check(not missing, f"metrics that are gone: {sorted(missing)}")
 
 
-STANDBYS = [test for release in RELEASES if (release / "standby.json").exists() for test in (
-    (f"the standby of {release.name} becomes a node", partial(standby_becomes_a_node, release), settings(0)),
-    (f"the standby's metrics of {release.name} are kept", partial(standby_keeps_its_metrics, release), settings(1)))]
-
-sys.exit(run_tests(STANDBYS + [test for release in RELEASES for test in (
-    (f"a program built for {release.name} runs", partial(program_runs, release, False), ONE),
-    (f"a program built for {release.name} runs at the highest level", partial(program_runs, release, True), ONE),
-    (slow(f"the command lines of {release.name} work", release.name != "4cd84a92"), partial(commands_work, release),
-     commands.SETTINGS),
-    (f"the configuration files of {release.name} work", partial(configurations_work, release), {"count": 1}))]))
+sys.exit(run_tests([
+    (f"the standby's metrics of {PREVIOUS.name} are kept", standby_keeps_its_metrics, settings(1)),
+    (f"a program built for {PREVIOUS.name} runs", program_runs, ONE | {"feature_level": 7}),
+    (f"a program built for {PREVIOUS.name} runs at the highest level", program_runs, ONE),
+    (f"the command lines of {PREVIOUS.name} work", commands_work, commands.SETTINGS),
+    *((f"the configuration files of {release.name} work", partial(configurations_work, release), {"count": 1})
+      for release in RELEASES)]))

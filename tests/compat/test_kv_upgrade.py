@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """leat-kv's released gateways are upgraded one at a time. Both versions take seeded commands, and stay equal."""
 import sys
-from functools import partial
 
 from fixtures import HERE, leat
 from release_build import release_build
 
 sys.path.insert(0, str(HERE.parent / "apps"))
-from gateways import PATIENCE, Gateway, check, program, run_gateway_tests, wait_for  # noqa: E402
+from gateways import Gateway, check, program, run_gateway_tests, wait_for  # noqa: E402
 from resp import Client, agreed_master, expect  # noqa: E402
 from test_kv_oracle import Commands  # noqa: E402
 
@@ -17,9 +16,9 @@ TAKES = ["redis.call('hincrby', KEYS[1], 'me', 1) redis.call('pexpire', KEYS[1],
          "redis.call('setnx', KEYS[1], 'me') redis.call('getex', KEYS[1], 'ex', 9000)"]
 
 
-def old_gateway(node, *options, release="19685c2d"):
+def old_gateway(node, *options):
     gateway = Gateway(node, "kv", *options)
-    gateway.program = str(release_build(release, ["apps/kv/leat-kv"]) / "apps/kv/leat-kv")
+    gateway.program = str(release_build(["apps/kv/leat-kv"]) / "apps/kv/leat-kv")
     return gateway
 
 
@@ -88,25 +87,7 @@ def test_a_chosen_policy_stays(cluster):
     expect(old("CONFIG", "GET", "maxmemory-policy", "leat-fork-guard")[1::2], ["allkeys-lfu", "yes"])
 
 
-def test_older(release, cluster):
-    node = cluster.start()
-    old, new = old_gateway(node, "--max-memory", "64KiB", release=release).start(), Gateway(node, "kv").start()
-    load(Commands(2), [old], [new])
-    client = Client(new.port)
-    expect([client("FLUSHALL"), client("SADD", "set", 1), client("LEAT.UPGRADE")], ["OK", 1, 4])
-    has_stopped(old)
-    has_stopped(old.spawn())
-
-
-def has_stopped(gateway):
-    expect(gateway.process.wait(60 * PATIENCE), 1)
-    check("cannot follow the log" in gateway.said(), gateway.said())
-    gateway.process = None
-
-
 sys.exit(run_gateway_tests([
     ("gateways of 0.6.0 are upgraded one at a time", test_one_at_a_time, {}),
     ("a policy that was chosen in 0.6.0 stays", test_a_chosen_policy_stays, {"count": 1}),
-    *((f"a gateway of {release} is followed, and stops at the first write", partial(test_older, release), {"count": 1})
-      for release in ("5ebc2217", "2d2b54e3")),
 ]))

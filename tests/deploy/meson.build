@@ -1,8 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach name, words : {'deploy': 'install', 'deploy, conversion': 'converted',
-                       'deploy, from 0.2.0': '5ebc2217', 'deploy, from 2d2b54e3': '2d2b54e3',
-                       'deploy, from 03b9be44': '03b9be44', 'deploy, from 7fbebc4c': '7fbebc4c',
-                       'deploy, from 19685c2d': '19685c2d'}
+foreach name, words : {'deploy': 'install', 'deploy, conversion': 'converted', 'deploy, from 19685c2d': '19685c2d'}
   test(name, python, args: [files('test_deploy.py'), words], depends: [leat, ledger, tally], env: system_env,
     protocol: 'tap', timeout: 2400, suite: ['system', 'unsanitized', 'slow'])
 endforeach

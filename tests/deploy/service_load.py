@@ -61,7 +61,6 @@ class ServiceLoad(threading.Thread):
     def __init__(self, hosts, program, gateways):
         super().__init__(daemon=True)
         self.hosts, self.count, self.is_stopped, self.processes = hosts, 0, False, {}
-        self.unit = "tally"
         hosts[0].shell("leat service create tally --snapshot-bytes 256KiB")
         for host in hosts:
             shutil.copy(program, f"/proc/{host.pid}/root/opt")
@@ -73,7 +72,7 @@ class ServiceLoad(threading.Thread):
         self.advances()
 
     def start_process(self, host):
-        """The packages of 0.4.0 have no unit for it. Nothing restarts a process that ends."""
+        """Nothing restarts a process that ends."""
         host.shell("systemd-run --collect --unit tally --uid leat /opt/tally tally 1")
         self.processes[host] = await_process(host, "tally")
 
@@ -100,24 +99,6 @@ class ServiceLoad(threading.Thread):
         wait_for(lambda: self.count >= goal or not self.is_alive(), "the calls to go on", 60)
         check(self.is_alive(), "a call has failed")
 
-    def raise_format(self):
-        """The manual's steps after `leat node upgrade`. The last process still has the old library."""
-        first = self.hosts[0]
-        check(service_info(first)["format"] == 1, "the level leaves the service's format alone")
-        for host in self.hosts:
-            if host is self.hosts[-1]:
-                said = first.shell("! leat service upgrade tally --format 2 2>&1").stdout
-                check(f"on {host.name} uses libleat-service 0.4" in said, f"the step beside an old process: {said}")
-            self.stop_process(host)
-            host.shell("echo 'COMMAND=/opt/tally tally 1' >/etc/leat/services/tally.env")
-            host.shell("systemctl enable --now leat-service@tally")
-            self.processes[host] = await_process(host, "leat-service@tally")
-            self.advances()
-        self.unit = "leat-service@tally"
-        first.shell("leat service upgrade tally --format 2")
-        self.advances()
-        check(service_info(first)["format"] == 2, "the service's format")
-
     def audit(self):
         self.hosts[0].shell("leat service snapshot tally")
         self.advances()
@@ -130,7 +111,7 @@ class ServiceLoad(threading.Thread):
             caller.process.communicate(timeout=60 * PATIENCE)
         print(f"# the service answered {self.count} calls of {len(self.callers)} callers")
         for host in self.hosts:
-            check(pid_of(host, self.unit) == self.processes[host], f"the process on {host.name} has ended")
+            check(pid_of(host, "tally") == self.processes[host], f"the process on {host.name} has ended")
             check(host.shell("leat service call tally 'add 0'").stdout.split() == [str(self.count)], "the total")
         events = [line.split("\t") for line in self.hosts[-1].shell("leat service events tally").stdout.splitlines()]
         totals = [int(value) for _, key, value in events if key == "total"]

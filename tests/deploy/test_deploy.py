@@ -4,7 +4,6 @@
 
 LEAT_TEST_PACKAGES names a folder of packages to test instead.
 """
-import functools
 import json
 import os
 import shutil
@@ -12,7 +11,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
 from cluster import BUILD, Skip, check, run_tests  # noqa: E402
-from from_release import RELEASES, upgrade_release  # noqa: E402
+from from_release import RELEASE, upgrade_release  # noqa: E402
 from hosts import Rack  # noqa: E402
 from members import Load, audit  # noqa: E402
 from playbooks import ASK_KV, NEXT, PACKAGES, Playbooks, boot, build, next_version, process_of  # noqa: E402
@@ -229,8 +228,7 @@ def convert(cluster):
 TESTS = [("the playbooks install, form, replace, upgrade and add under load", deploy, {"count": 1}),
          ("a udp cluster is converted to other interfaces and two workers under load", convert, {"count": 1}),
          ("a standby is set up, drilled, switched to, failed back and promoted", standby_site, {"count": 1}),
-         *((f"a cluster of release {release} is upgraded by the playbook under load",
-            functools.partial(upgrade_release, release), {"count": 1}) for release in RELEASES)]
+         (f"a cluster of release {RELEASE} is upgraded by the playbook under load", upgrade_release, {"count": 1})]
 
 if __name__ == "__main__":
     sys.exit(run_tests(TESTS))

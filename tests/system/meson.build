@@ -12,7 +12,7 @@ waiter = executable('waiter', 'programs/waiter.c', dependencies: [client_dep])
 transact = executable('transact', 'programs/transact.c', dependencies: [client_dep])
 bank = executable('bank', 'programs/bank.c', dependencies: [client_dep])
 old_reader = executable('old_reader', 'programs/old_reader.c', link_with: libleat.get_shared_lib(),
-  include_directories: include_directories('../compat/b7d519a/include'))
+  include_directories: include_directories('../compat/4cd84a92/include'))
 topic_programs = [executable('topics', 'programs/topics.c', dependencies: [client_dep]),
   executable('group_member', 'programs/group_member.c', dependencies: [client_dep]),
   executable('example_bank', '../../examples/bank.c', dependencies: [client_dep]),

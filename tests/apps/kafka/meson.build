@@ -26,7 +26,7 @@ endforeach
 test('apps kafka admin on Kafka', python, args: [files('test_admin.py'), '--kafka'], env: apps_env, protocol: 'tap',
   timeout: 600, suite: ['apps', 'unsanitized', 'slow'])
 foreach name, suite : {'logins': [], 'format2': [], 'compare': [],
-    'epochs': ['slow'], 'eviction': ['slow'], 'upgrade': ['slow'], 'migration': ['slow']}
+    'epochs': ['slow'], 'eviction': ['slow'], 'migration': ['slow']}
   test('apps kafka ' + name, python, args: files('test_' + name + '.py'), depends: [kafka_depends, leat_keeper],
     env: apps_env, protocol: 'tap', timeout: 1800, priority: 5, suite: ['apps', 'unsanitized'] + suite)
 endforeach

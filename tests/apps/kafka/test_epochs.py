@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""KF21 with stock consumers and with gateways of 0.5.0, and KF22's limit. test_forks.py has the single requests.
+"""KF21 with stock consumers and with gateways of 0.6.0, and KF22's limit. test_forks.py has the single requests.
 
 --record wrote the fixture, and must not run again.
 """
@@ -20,9 +20,10 @@ from programs import CLIENTS, java, python_libraries
 from test_clock import WallClock
 from test_forks import LEASE_MS, Scene, end_of, epoch_of
 from test_recover import lose, recover_all
-from test_upgrade import PROGRAM, restart
 from toolchains import interpreter
 
+sys.path.append(ROOT + "/tests/compat")
+PROGRAM = "apps/kafka/leat-kafka"
 FIXTURE = ROOT + "/tests/compat/kafka3/backup.tar.xz"
 KEPT, LOST, NEW = ["a", "b"], ["c", "d"], ["w", "x", "y", "z"]
 
@@ -88,9 +89,9 @@ def kf21_consumers_follow_a_recovery(cluster: Cluster) -> None:
     consumers.expect(KEPT + LOST + NEW, KEPT + LOST + ["truncated"])
 
 
-def kf21_epochs_wait_for_the_last_gateway(cluster: Cluster) -> None:
-    """Gateways of 0.5.0 serve a fork. They keep the epochs, also in their snapshots."""
-    old = str(importlib.import_module("release_build").release_build("7fbebc4c", [PROGRAM]) / PROGRAM)
+def gateways_of_the_previous_release_are_replaced(cluster: Cluster) -> None:
+    """They serve a fork from the state that this version has begun, and write the snapshot that it loads."""
+    old = str(importlib.import_module("release_build").release_build([PROGRAM]) / PROGRAM)
     brokers = leat(cluster, "--snapshot-bytes", "1MiB")
     append(brokers, topic := brokers.topic().topic, KEPT)
     node, backup, first = cluster.nodes[0], Path(cluster.dir, "backup"), epoch_of(brokers, topic)
@@ -109,8 +110,9 @@ def kf21_epochs_wait_for_the_last_gateway(cluster: Cluster) -> None:
     consumers, values = Consumers(brokers, topic), list(KEPT)
     for gateway in brokers.gateways:
         consumers.expect(values)
-        equal(epoch_of(brokers, topic), -1)
-        restart(gateway, program("kafka")).ready()
+        gateway.stop()
+        gateway.program = program("kafka")
+        gateway.start()
         values.append(str(gateway.port))
         append(brokers, topic, values[-1:])
     consumers.expect(values)
@@ -174,7 +176,7 @@ def stored_epochs_open(cluster: Cluster) -> None:
 if __name__ == "__main__":
     TESTS = [(record, 1)] if "--record" in sys.argv else [
         (kf21_consumers_follow_a_restore, 1), (kf21_consumers_follow_a_recovery, 3),
-        (kf21_epochs_wait_for_the_last_gateway, 3), (kf22_the_first_deleted_topic_is_forgotten_first, 1),
+        (gateways_of_the_previous_release_are_replaced, 3), (kf22_the_first_deleted_topic_is_forgotten_first, 1),
         (stored_epochs_open, 1)]
     sys.exit(run_gateway_tests([("--record" if test is record else test.__name__.replace("_", " "), test,
                                  nodes(count) | CALM) for test, count in TESTS]))

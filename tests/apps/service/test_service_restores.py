@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The runs that libleat-service writes, in fixtures, in backups and through leat-kafka (SR1)."""
+import hashlib
+import json
 import shutil
 import sys
 import threading
@@ -11,8 +13,18 @@ from cluster import Cluster, slow
 
 sys.path += [str(ROOT / "tests/compat"), str(ROOT / "tests/apps/kafka")]
 from brokers import leat  # noqa: E402
-from fixtures import unpack  # noqa: E402
-from make_format14 import CALLS, FOLDER, SETTINGS, digest  # noqa: E402
+from fixtures import HERE, unpack  # noqa: E402
+from test_topics import records  # noqa: E402
+
+FOLDER, CALLS = HERE / "format14", 100
+SETTINGS = nodes(1) | {"cluster": "0b7d54e2-91c6-4f3a-8d27-6a4e1c9f5b08"}
+
+
+def digest(service: Service) -> str:
+    """Of the commands and the output, as ordinary readers get them."""
+    rows = [[row.get(field) for field in ("offset", "time_ns", "key", "headers", "data", "data_base64")]
+            for part in ("in", "out") for row in records(service.node, "--log", f"{service.name}.{part}.0")]
+    return hashlib.sha256(json.dumps(rows, sort_keys=True).encode()).hexdigest() + "\n"
 
 
 def check_fixture(cluster: Cluster) -> None:
@@ -110,5 +122,5 @@ def backups_under_a_load_of_runs(cluster: Cluster) -> None:
 
 
 if __name__ == "__main__":
-    main((storage_format_14_opens, SETTINGS), (backup_format_7_restores, nodes(1) | {"feature_level": 6}),
+    main((storage_format_14_opens, SETTINGS), (backup_format_7_restores, nodes(1)),
          (a_restored_service_has_no_process, nodes(1)), (slow(backups_under_a_load_of_runs), nodes()))

@@ -7,8 +7,9 @@ from binding import ROOT
 from members import healthy, move, spawn
 
 sys.path.append(str(ROOT / "tests/compat"))
-from fixtures import HERE, unpack  # noqa: E402
-from make_service import SETTINGS  # noqa: E402
+from fixtures import HERE, raised, unpack  # noqa: E402
+
+SETTINGS = nodes(1) | {"cluster": "5e1f0c3a-7b54-4d2e-9a10-3c6d8e2f4b71"}
 from tap import slow  # noqa: E402
 
 
@@ -99,7 +100,7 @@ def a_failed_snapshot_stops_nothing(cluster):
 def format_1_opens(cluster, form=1):
     unpack(cluster, HERE / f"service{form}/cluster.tar.xz", arenas=False)
     cluster.nodes[0].start()
-    cluster.leader()
+    raised(cluster.leader())
     service = Service(cluster, name="tally0")
     service.serve(version=2)
     service.append(b"add 100", kind=CALL, session=7, number=2)

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A database in each format of leat-sql opens with every row and index.
 
-formats/ holds backups of one database. Format 1 is from release 0.2.0. Never change one. To record a new format:
+formats/N.tar.xz is a backup of one database in format N. Each N-NAME.tar.xz has what a later release translates
+differently. Format 1 is from release 0.2.0, and 2 from 0.3. Never change one. To record a new format:
 
     test_sql_formats.py --record LEAT_SQL_PROGRAM formats/N
 """
@@ -47,12 +48,16 @@ def record(cluster, program, path):
     shutil.make_archive(path, "xztar", backup)
 
 
+def restore(cluster, name):
+    node, backup = cluster.start(), os.path.join(cluster.dir, "backup")
+    shutil.unpack_archive(os.path.join(HERE, "formats", f"{name}.tar.xz"), backup)
+    run(node, "restore", backup, "--database", "db")
+    return Gateway(node, "sql").start()
+
+
 def open_format(cluster, number):
     """Checks what is the same in every format, and returns the gateway."""
-    node, backup = cluster.start(), os.path.join(cluster.dir, "backup")
-    shutil.unpack_archive(os.path.join(HERE, "formats", f"{number}.tar.xz"), backup)
-    run(node, "restore", backup, "--database", "db")
-    gateway = Gateway(node, "sql").start()
+    gateway = restore(cluster, number)
     db = connect(gateway)
     rows(db, "START TRANSACTION READ ONLY")
     equal(rows(db, "SELECT total FROM sale ORDER BY total"),
@@ -104,10 +109,62 @@ def third_format(cluster):
           [(b"a\0", 1, "0000-00-00", Decimal("0.5"), b"A"), (b"A\0", 3, None, Decimal("1.5"), None)])
 
 
+def converted_checks(cluster):
+    """k has CHECK (j = '[1,2]') and (b <> x'31') on JSON, and m has CONSTRAINT c CHECK (j <> x'31' AND d > 0)."""
+    db = connect(restore(cluster, "1-checks"))
+    for sql, error in (("UPDATE k SET j = j, b = b", None), ("UPDATE k SET j = '3'", 3819),
+                       ("INSERT INTO m VALUES ('1', 0)", 3819), ("ALTER TABLE m DROP CHECK c", None)):
+        equal((sql, error_of(rows, db, sql)), (sql, error))
+    equal(rows(db, "SELECT k.j, d FROM k, m") + rows(db, "PRAGMA integrity_check"), [("[1, 2]", 1), ("ok",)])
+
+
+def old_checks(cluster):
+    """k has eight checks, such as j->'$.n' > 0 and TIME_TO_SEC(t) > 1. Its row passes only their old translations."""
+    db = connect(restore(cluster, "2-checks"))
+    for sql, error in (("CREATE INDEX i ON k (a)", None), ("RENAME TABLE p TO q", None),
+                       ("ALTER TABLE k ADD b INT FIRST", None), ("UPDATE k SET j = j, t = t", None),
+                       ("ALTER TABLE k ADD CHECK (LPAD(a, 2, '0') = '01')", None),
+                       ("ALTER TABLE k RENAME COLUMN j TO r", 3819), ("ALTER TABLE k MODIFY t TIME(2)", 3819),
+                       ("ALTER TABLE k DROP CHECK k_chk_1, ADD CHECK (j->'$.n' > 0)", 3819),
+                       ("TRUNCATE k", None), ("INSERT INTO k (a, t) VALUES (1, '0:0:1.5')", None)):
+        equal((sql, error_of(rows, db, sql), rows(db, "PRAGMA integrity_check")), (sql, error, [("ok",)]))
+
+
+def old_documents(cluster):
+    """t has j JSON CHECK (j->'$.n' < 10) and k JSON UNIQUE. Each document of `nearly` is nearly in normal form."""
+    db = connect(restore(cluster, "2-json"))
+    unusual = ["[" * 500 + "]" * 500, r'"\ud800"', "1e999", "1" * 70]  # MySQL would refuse or round these
+    equal(rows(db, "SELECT j FROM t WHERE j = k"), [(text,) for text in ('{"n": 9, "café": null}', *unusual)])
+    rows(db, "UPDATE t SET j = k, k = k")
+    equal(error_of(rows, db, "INSERT INTO t (k) VALUES (%s)", r'{"caf\u00e9":null,  "n":9}'), 1062)
+    equal(error_of(rows, db, "UPDATE t SET j = JSON_SET(j, '$.n', 10) WHERE id = 1"), 3819)
+    equal(rows(db, "PRAGMA integrity_check"), [("ok",)])
+    equal(len(documents := rows(db, "SELECT j, source FROM nearly")), 10)
+    for document, source in documents:
+        equal([(document,)], rows(db, "SELECT CAST(%s AS JSON)", source))
+
+
+def old_keys(cluster):
+    """t.k is JSON UNIQUE, c.k refers to it, v is a view of t, and plain has a copy without a key."""
+    db, key = connect(restore(cluster, "2-keys")), '{"b":1,"a":2}'
+    for query in ("* FROM t", "* FROM v", "(SELECT MAX(k) FROM t)", "k FROM t UNION SELECT k FROM c",
+                  "IF(1, COALESCE(k, NULL), k) FROM t", f"k FROM t WHERE k = '{key}' AND k IN ('{key}', '1')",
+                  "DISTINCT k FROM t JOIN c USING (k) WHERE k->'$.a' = 2 ORDER BY k"):
+        errors = [error_of(rows, db, f"INSERT INTO {table} SELECT {query}") for table in "tc"]
+        equal((query, rows(db, f"SELECT {query}"), errors), (query, [(key,)], [1062, None]))
+    equal(error_of(rows, db, "DELETE FROM t"), 1451)
+    equal(error_of(rows, db, "INSERT INTO t SELECT * FROM plain"), 1062)
+    check("SEARCH" in str(rows(db, "EXPLAIN SELECT * FROM c FORCE INDEX (k) WHERE k = '1'")), "no index is used")
+
+
 if __name__ == "__main__":
     tests = [("a database of release 0.2.0 is converted, and keeps rows that are now equal", first_format),
              ("a database of format 2 opens, and its collations have not changed", second_format),
-             ("a database of format 3 opens", third_format)]
+             ("a database of format 3 opens", third_format),
+             ("no check of 0.2.0 prevents the conversion", converted_checks),
+             ("the checks of 0.3 outlast changes that do not touch them", old_checks),
+             ("the JSON of 0.3 stays valid, with its keys and checks", old_documents),
+             ("keys on JSON columns work as in 0.3", old_keys)]
     if sys.argv[1:2] == ["--record"]:
         arguments, sys.argv[1:] = sys.argv[2:], []
         tests = [("record a format", lambda cluster: record(cluster, *arguments))]
