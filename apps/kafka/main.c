@@ -8,8 +8,6 @@
 #include "group/group.h"
 #include "server/session.h"
 
-#define FEATURE_LEVEL    4u
-#define USEFUL_LEVEL     6u         /* the highest of which the gateway uses a feature */
 #define PASSES_MAX       4          /* before the loop looks at the network again */
 #define HEAP_BLOCK_BYTES (16 << 20) /* smaller buffers are reused, not mapped each time */
 #define HEAP_TRIM_MS     5000
@@ -75,35 +73,23 @@ static void kafka_turn(void)
     gateway_wake();
 }
 
-static int level_raise(void)
+static int catalogue_await(void)
 {
-    char explanation[256] = "";
-    uint32_t level = 0;
-    int rc = LEAT_OK;
-    for (uint64_t end_ns = clock_ns() + (uint64_t)START_MS * NS_PER_MS; clock_ns() < end_ns;
-         uv_sleep(TICK_MS)) {
-        rc = leat_logs_sync(gateway_socket());
-        if (rc == LEAT_EACCESS || rc == LEAT_EPERM) {
-            gateway_say("run leat-kafka as the node's user");
-            return rc;
-        }
-        struct leat_log_label label = {.size = sizeof(label)};
-        if (rc == LEAT_OK && leat_log_label(gateway_socket(), 0, &label) == LEAT_OK &&
-            label.history != 0)
-            return LEAT_OK; /* it has that level, and a higher one is the operator's choice */
-        rc = leat_cluster_upgrade_to(gateway_socket(), USEFUL_LEVEL, &level, explanation,
-                                     sizeof(explanation));
-        if (rc == LEAT_OK && level >= FEATURE_LEVEL)
-            return LEAT_OK;
-    }
-    gateway_say("cannot raise the cluster to feature level %u: %s", FEATURE_LEVEL,
-                explanation[0] ? explanation : leat_error_text(rc));
-    return LEAT_EVERSION;
+    uint64_t end_ns = clock_ns() + (uint64_t)START_MS * NS_PER_MS;
+    int rc;
+    while ((rc = leat_logs_sync(gateway_socket())) != LEAT_OK && rc != LEAT_EACCESS &&
+           rc != LEAT_EPERM && clock_ns() < end_ns)
+        uv_sleep(TICK_MS);
+    if (rc == LEAT_EACCESS || rc == LEAT_EPERM)
+        gateway_say("run leat-kafka as the node's user");
+    else if (rc != LEAT_OK)
+        gateway_say("cannot read the catalogue: %s", leat_error_text(rc));
+    return rc;
 }
 
 static int kafka_start(void)
 {
-    int rc = level_raise();
+    int rc = catalogue_await();
     if (rc != LEAT_OK || (rc = replica_open()) != LEAT_OK)
         return rc;
     rc = leat_attach(&(struct leat_options){.socket = gateway_socket(), .ring_bytes = RING_BYTES},

@@ -37,18 +37,6 @@
   become: true
   any_errors_fatal: true
   tasks:
-    # A new gateway converts each database, and those of release 0.2.0 cannot serve it after that.
-    # With pipefail, a grep that ends early could hide its match.
-    - name: Stop leat-sql of release 0.2.0, whose programs print the version 0.1.0 # noqa: risky-shell-pipe
-      ansible.builtin.shell: |
-        pid=$(systemctl show leat-sql --property MainPID --value)
-        if [ "$pid" != 0 ] && "/proc/$pid/exe" --version | grep -qw '0\.1\.0' &&
-          ! leat-sql --version | grep -qw '0\.1\.0'; then
-          systemctl stop leat-sql && echo changed
-        fi
-      when: leat_sql | default(false) | bool
-      register: leat_old_sql
-      changed_when: "'changed' in leat_old_sql.stdout"
     - name: Gateways
       ansible.builtin.import_role: {name: leat, tasks_from: gateways}
 

@@ -374,8 +374,8 @@ a topic: run it again.
 service-operations.md has the procedures.
 
 *service create* _NAME_ [_SETTING_]... [*--replicas* _N_] [*--segment* _SIZE_] [*--arena* _SIZE_] [*--allow* _GRANT_,...] [*--format* _N_] [*--timeout* _TIME_]
-	Creates the topics _NAME_.in, _NAME_.out, _NAME_.snap and _NAME_.ctl, and raises the feature
-	level to 6. The commands and the output have segments of 16MiB, and arenas of four segments.
+	Creates the topics _NAME_.in, _NAME_.out, _NAME_.snap and _NAME_.ctl. The commands and the
+	output have segments of 16MiB, and arenas of four segments.
 	At feature level 7 the service has format 2. *--format 1* admits processes of release 0.4.
 
 *service configure* _NAME_ _SETTING_...

@@ -12,7 +12,7 @@ from typing import Any
 from test_service_guard import ADMIN, CALLER, USERS, create
 from test_service_cli import call, info, replay, serve, stop
 from brokers import equal, nodes
-from cluster import LEAT, LEVEL_1, Cluster, Node, as_user, check, run_tests, skip_unless_root, slow
+from cluster import LEAT, Cluster, Node, as_user, check, run_tests, skip_unless_root, slow
 from members import ask, placement, refused, run, until
 from test_topics import records
 
@@ -32,7 +32,6 @@ def a_service_is_restored_whole(cluster: Cluster) -> None:
     skip_unless_root()
     node, dest = cluster.start(), os.path.join(cluster.dir, "backup")
     os.chmod(cluster.dir, 0o755)
-    run(node, "node", "upgrade")
     run(node, "service", "create", "s", "--segment", "4MiB", "--allow", f"user:{CALLER}:call", "--retention-age", "1d",
         "--size-limit", "64MiB", enter=as_user(ADMIN))
     process = serve(node)
@@ -147,7 +146,6 @@ if __name__ == "__main__":
         ("a service is restored whole", a_service_is_restored_whole, nodes(1, more=USERS)),
         ("backup format 6 restores", format_6_restores, nodes(1)),
         (slow("an earlier time is restored"), an_earlier_time_is_restored, nodes(1)),
-        (slow("an earlier time is restored in format 1"), an_earlier_time_is_restored, LEVEL_1 | nodes(1)),
         (slow("commands that were not copied"), commands_that_were_not_copied, nodes(3)),
         (slow("backups under load"), functools.partial(backups_under_load, 0), nodes(3)),
         (slow("backups without a cut"), functools.partial(backups_under_load, CALLER), nodes(3, more=USERS))]))

@@ -10,7 +10,7 @@ from typing import Any
 
 from test_service_guard import ADMIN, CALLER, USERS, create
 from brokers import equal, nodes
-from cluster import (BUILD, LEVEL_1, PATIENCE, Cluster, Node, as_user, check, must_run, read_file,
+from cluster import (BUILD, PATIENCE, Cluster, Node, as_user, check, must_run, read_file,
                      run_tests, skip_unless_root, slow)
 from disks import Disks
 from fake_store import FakeStore
@@ -192,8 +192,6 @@ def users_have_rights_and_quotas(cluster: Cluster) -> None:
     node, owner, guest = cluster.start(), as_user(ADMIN), as_user(CALLER)
     os.chmod(cluster.dir, 0o755)
     words = "service", "create", "s", "--segment", "4MiB", "--size-limit"
-    refused(node, *words, "8MiB", enter=owner, saying=["leat node upgrade"])
-    run(node, "node", "upgrade")
     for limit in "0", "40MiB":
         refused(node, *words, limit, enter=owner, saying=["--size-limit", "quotas.disk"])
     equal(run(node, "topic", "ls", "--names").stdout, b"")
@@ -236,4 +234,4 @@ if __name__ == "__main__":
                           for test in (a_service_lives, interrupted_changes_complete, faults_are_shown_and_mended,
                                        slow(a_stuck_process_and_a_loss), slow(tiered_commands_replay),
                                        slow(a_full_disk_stalls_a_service))),
-                        (slow("users have rights and quotas"), users_have_rights_and_quotas, LEVEL_1 | SETTINGS)]))
+                        (slow("users have rights and quotas"), users_have_rights_and_quotas, SETTINGS)]))

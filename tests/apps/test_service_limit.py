@@ -4,7 +4,7 @@ import os
 import sys
 
 from gateways import PATIENCE, Gateway, check, run_gateway_tests
-from cluster import LEVEL_1, Cluster, library, skip_unless_root
+from cluster import Cluster, library, skip_unless_root
 from members import MIB, ask, refused, run, settings, until
 from resp import Client, Error, expect
 from test_service import counter
@@ -17,8 +17,6 @@ SIZES = {"window": "4MiB", "arena": "16MiB"}
 def retention_destroys_nothing(cluster: Cluster) -> None:
     node, backup = cluster.start(), os.path.join(cluster.dir, "backup")
     log = ask(node, "log", "create", "counter", "--segment", "1MiB", "--retention-bytes", "2MiB")["log"]
-    check("retention" in counter(node, 1).stderr, "a size is accepted before the upgrade")
-    run(node, "node", "upgrade")
     run(node, "log", "configure", log, "--retention-bytes", 0, "--retention-age", "1h")
     check("retention" in counter(node, 1).stderr, "an age is accepted")
     run(node, "log", "configure", log, "--retention-age", 0)
@@ -44,7 +42,6 @@ def retention_destroys_nothing(cluster: Cluster) -> None:
 
 def gateways_are_protected(cluster: Cluster) -> None:
     node = cluster.start()
-    run(node, "node", "upgrade")
     run(node, "log", "create", "sql.db", "--segment", "1MiB")
     for gateway in [Gateway(node, kind).spawn() for kind in ("kv", "sql", "kafka")]:
         gateway.ready()
@@ -62,7 +59,6 @@ def within_a_quota(cluster: Cluster) -> None:
     skip_unless_root()
     os.chmod(cluster.dir, 0o777)
     node = cluster.start()
-    run(node, "node", "upgrade")
     run(node, "log", "create", "kv", "--segment", "1MiB", "--retention-bytes", "4MiB", enter=AS_USER)
     gateway = Gateway(node, "kv", "--log-limit", "32M", "--timeout-ms", f"{2 * PATIENCE}s")
     gateway.enter = AS_USER
@@ -86,8 +82,7 @@ def within_a_quota(cluster: Cluster) -> None:
 
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
-        ("a retention destroys no state, whenever it is set", retention_destroys_nothing,
-         LEVEL_1 | settings(1) | SIZES),
+        ("a retention destroys no state, whenever it is set", retention_destroys_nothing, settings(1) | SIZES),
         ("the gateways' logs are protected, and no other log", gateways_are_protected, settings(1) | SIZES),
         ("an ordinary user runs a service within quotas.disk", within_a_quota,
          settings(1, more=f"clients: {{uids: [{USER}]}}\nquotas: {{disk: 64MiB}}\n") | SIZES)]))

@@ -147,7 +147,7 @@ static void part_open(struct request *request, const char *topic, struct part *p
         return;
     }
     part->leader_epoch = part->partition->owner->leader_epoch;
-    part->writer.leader_epoch = epoch_shown(part->leader_epoch);
+    part->writer.leader_epoch = part->leader_epoch;
     part->codec = settings_codec(&part->partition->topic->info);
     part->mode.is_committed = part->fetch->asked->is_committed;
     for (enum codec codec = CODEC_GZIP; codec <= CODEC_ZSTD; codec++)

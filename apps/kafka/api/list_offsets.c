@@ -88,7 +88,7 @@ static bool search_run(struct request *request, struct search *search)
     answer->error = epoch_check(owner, search->leader_epoch);
     if (answer->error)
         return true;
-    answer->leader_epoch = epoch_shown(owner->leader_epoch);
+    answer->leader_epoch = owner->leader_epoch;
     if (search->time_ms == TIME_EARLIEST)
         answer->offset = owner_start(owner);
     else if (search->time_ms == TIME_LATEST)

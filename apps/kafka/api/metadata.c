@@ -17,7 +17,7 @@ static void partition_describe(struct pool *pool, const struct partition *partit
     described->error = gateway ? KAFKA_OK : KAFKA_LEADER_NOT_AVAILABLE;
     described->leader = gateway ? gateway->node : -1;
     /* librdkafka checks no position if it first sees a new epoch without a leader. */
-    described->leader_epoch = gateway ? epoch_shown(epoch_stored(partition).number) : NO_EPOCH;
+    described->leader_epoch = gateway ? epoch_stored(partition).number : NO_EPOCH;
     POOL_ARRAY(pool, described->replicas, placement->replica_count);
     POOL_ROOM(pool, described->in_sync, placement->replica_count);
     POOL_ROOM(pool, described->offline, placement->replica_count);

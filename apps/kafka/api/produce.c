@@ -9,8 +9,7 @@
 #include "api/settings.h"
 #include "base/layout/compressed.h"
 
-#define FIRST_VERSION    3
-#define COMPRESSED_LEVEL 6
+#define FIRST_VERSION 3
 
 struct production {
     struct write write;
@@ -140,9 +139,8 @@ static void production_choose_form(struct production *production)
     struct batch *batch = &production->write.batch;
     int wanted = settings_codec(topic);
     enum codec codec = wanted == CODEC_OF_PRODUCER ? batch->codec : (enum codec)wanted;
-    bool may = codec != CODEC_NONE && cluster.feature_level >= COMPRESSED_LEVEL &&
-               !partition_is_of_service(production->partition) && !batch->is_misnumbered &&
-               (uint32_t)batch->count <= LEAT_COMPRESSED_RECORDS &&
+    bool may = codec != CODEC_NONE && !partition_is_of_service(production->partition) &&
+               !batch->is_misnumbered && (uint32_t)batch->count <= LEAT_COMPRESSED_RECORDS &&
                batch->records.end - batch->records.at <= LEAT_COMPRESSED_BYTES;
     if (may && (codec != batch->codec || !batch->compressed.bytes))
         batch_compress(batch, codec, &production->request->pool);

@@ -50,8 +50,7 @@ struct outcome group_command(struct request *request, const char *name, enum com
 {
     bool deletes = kind == COMMAND_DELETE_GROUP || kind == COMMAND_DELETE_OFFSETS;
     struct command_head head = request_command_head(request, kind);
-    head.is_guest = head.is_operator ? !table_find(&kafka.state, TABLE_GROUPS, name) &&
-                                           state_common_format(&kafka.state) >= STATE_FORMAT_GRANTS
+    head.is_guest = head.is_operator ? !table_find(&kafka.state, TABLE_GROUPS, name)
                                      : is_granted(request, name, deletes ? ACL_DELETE : ACL_READ);
     return request_run_command(request, head, body);
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See epochs.h. A partition's epochs are the checkpoint of a second partition_row, which gateways
- * of earlier releases keep without reading it.
+ * See epochs.h. A partition's epochs are the checkpoint of a second partition_row.
  */
 #include "partition/epochs.h"
 
@@ -104,16 +103,6 @@ bool epoch_begin(struct owner *owner, int64_t kept)
 
 /* ---- answers ---- */
 
-static bool epochs_are_shown(void)
-{
-    return state_announced_format(&kafka.state) >= STATE_FORMAT_EPOCHS;
-}
-
-int32_t epoch_shown(int32_t epoch)
-{
-    return epochs_are_shown() ? epoch : NO_EPOCH;
-}
-
 enum kafka_error epoch_check(const struct owner *owner, int32_t epoch)
 {
     return epoch < EPOCH_MIN || epoch == owner->leader_epoch ? KAFKA_OK
@@ -138,8 +127,7 @@ int64_t epoch_end(const struct owner *owner, int32_t epoch)
 /* Java's consumer would wait for metadata that reaches a higher epoch. */
 int32_t epoch_of_commit(const struct partition *partition, int32_t epoch)
 {
-    return epoch < EPOCH_MIN || epoch <= epoch_shown(epoch_stored(partition).number) ? epoch
-                                                                                     : NO_EPOCH;
+    return epoch < EPOCH_MIN || epoch <= epoch_stored(partition).number ? epoch : NO_EPOCH;
 }
 
 /* Only the state knows of `leat log new-history`, and only the log knows of a fork that the state
@@ -157,9 +145,7 @@ bool partition_has_forked(const struct partition *partition)
 /* A client that learns the leader without an epoch would not ask for one later. */
 const struct gateway_row *partition_leader(const struct partition *partition)
 {
-    return epoch_stored(partition).number == NO_EPOCH && epochs_are_shown()
-               ? NULL
-               : partition_gateway(partition);
+    return epoch_stored(partition).number == NO_EPOCH ? NULL : partition_gateway(partition);
 }
 
 bool topic_is_served(void *argument)

@@ -22,8 +22,6 @@ struct epoch epoch_stored(const struct partition *partition);
  * False: try again with a new owner. */
 bool epoch_begin(struct owner *owner, int64_t kept);
 
-/* What clients are told. That is NO_EPOCH while a gateway without epochs has a lease. */
-int32_t epoch_shown(int32_t epoch);
 /* For a request that names the epoch which its client takes for the current one. */
 enum kafka_error epoch_check(const struct owner *owner, int32_t epoch);
 /* A consumer that has read beyond this offset in `epoch` must go back to it. INT64_MAX: no record

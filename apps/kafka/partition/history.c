@@ -123,7 +123,7 @@ static bool fork_is_published(void *argument)
            (int64_t)wait->info.history == wait->owner->history;
 }
 
-/* The node publishes a fork a moment after the history's id. A node of 0.5.0 never does. */
+/* The node publishes a fork a moment after the history's id. */
 static struct leat_log_info fork_find(const struct owner *owner)
 {
     struct fork_wait wait = {.owner = owner};

@@ -156,8 +156,6 @@ void command_start(struct command_head head, const void *body, struct submission
 struct outcome command_run(struct command_head head, const void *body)
 {
     struct submission submission;
-    if (command_format(&head) > state_common_format(&kafka.state))
-        return (struct outcome){KAFKA_UNSUPPORTED_VERSION, -1, -1};
     command_start(head, body, &submission);
     (void)wait_for(flag_is_set, &submission.has_ended, NEVER, NULL);
     return submission.outcome;

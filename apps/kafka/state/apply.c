@@ -11,17 +11,17 @@ static const struct layout *const bodies[] = {
 #undef X
 };
 
-int16_t command_format(const struct command_head *head)
+/* The oldest that can express it. */
+static int16_t command_format(const struct command_head *head)
 {
     return head->kind > COMMAND_MARKED || head->is_guest ? STATE_FORMAT_GRANTS : STATE_FORMAT_FIRST;
 }
 
 void command_write(const struct command_head *head, const void *body, struct gateway_buffer *out)
 {
-    const struct dialect dialect = {.version = command_format(head)};
-    codec_put_number(out, dialect.version, 1);
-    codec_write(&command_head_layout, dialect, head, out);
-    codec_write(bodies[head->kind], dialect, body, out);
+    codec_put_number(out, STATE_FORMAT, 1);
+    codec_write(&command_head_layout, STATE_DIALECT, head, out);
+    codec_write(bodies[head->kind], STATE_DIALECT, body, out);
 }
 
 static enum kafka_error command_apply(struct change *change, struct dialect dialect,

@@ -86,22 +86,6 @@ bool key_is_of_epochs(const char *key)
     return is_same(strrchr(key, '/'), EPOCHS_SUFFIX);
 }
 
-int state_announced_format(const struct state *state)
-{
-    int format = STATE_FORMAT_EPOCHS;
-    TABLE_EACH (state, TABLE_GATEWAYS, gateway_row, gateway) {
-        int64_t newest = (gateway->process >> 32) - PROCESS_TAG;
-        format = newest > 0 && newest <= INT8_MAX ? MIN(format, (int)newest) : STATE_FORMAT_FIRST;
-    }
-    return format;
-}
-
-int state_common_format(const struct state *state)
-{
-    int announced = state_announced_format(state);
-    return MAX(MIN(announced, STATE_FORMAT), state->format);
-}
-
 bool state_refuses(const struct state *state, const char *topic)
 {
     return table_find(state, TABLE_REFUSALS, topic) || table_find(state, TABLE_REFUSALS, ANY_NAME);

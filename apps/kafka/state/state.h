@@ -141,10 +141,6 @@ bool state_offset_is_pending(const struct state *state, const char *group, const
 bool key_is_of(const char *partition, const char *topic);
 bool key_is_of_epochs(const char *key);
 
-/* The newest format that every gateway with a lease announces. */
-int state_announced_format(const struct state *state);
-/* The newest format in which a command may be written. */
-int state_common_format(const struct state *state);
 bool state_refuses(const struct state *state, const char *topic); /* to auto-create it (KF19) */
 
 /* ---- grants.c ---- */
@@ -158,7 +154,6 @@ bool state_reserves(const struct state *state, const char *group);
 
 /* ---- apply.c ---- */
 
-int16_t command_format(const struct command_head *head); /* the oldest that can express it */
 void command_write(const struct command_head *head, const void *body, struct gateway_buffer *out);
 /* A malformed command changes nothing. Errors: LEAT_EVERSION. */
 int state_apply(struct state *state, struct blob command, int64_t offset, int64_t time_ms,

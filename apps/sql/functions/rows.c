@@ -39,12 +39,6 @@ static struct value stored_json(const struct call *call, struct value value, boo
                : call_result(call, VALUE_TEXT);
 }
 
-static struct value stored_zero(struct engine *engine, enum kind kind)
-{
-    engine->needs_latest_format = true;
-    return date_zero(kind, 0);
-}
-
 static struct value store(const struct call *call, const struct table *table)
 {
     struct engine *engine = call->engine;
@@ -53,7 +47,7 @@ static struct value store(const struct call *call, const struct table *table)
     if (value.type != VALUE_NULL && column->type.is_json)
         value = stored_json(call, value, column_is_indexed(table, column));
     else if (engine->allows_zero_dates && kind_is_date(column->type.kind) && date_is_zero(&value))
-        value = stored_zero(engine, column->type.kind);
+        value = date_zero(column->type.kind, 0);
     else if (value.type != VALUE_NULL)
         type_convert(&column->type, column->name, &value, call->scratch, &engine->fault);
     else if (column->is_required)

@@ -384,13 +384,11 @@ static int apply(void *context, const struct leat_command *command)
     struct record_header header;
     struct claim claim;
     if (claim_parse(command->data, command->length, &claim)) {
-        database->has_new_records = true;
         claims_apply(&database->claims, &claim, command);
         return 0;
     }
     if (!record_parse(command->data, command->length, &header))
         return LEAT_EVERSION;
-    database->has_new_records |= header.magic == RECORD_MAGIC;
     if (header.parent != database->last_id ||
         !((header.flags & RECORD_FIRST) || database->is_unfinished))
         return 0;
@@ -456,10 +454,8 @@ static int snapshot_read(void *context, void *buffer, size_t capacity, size_t *r
             memcpy(buffer, claims->bytes + claims->length, *ret_length);
         return 0;
     }
-    struct record_header header = {.magic =
-                                       database->has_new_records ? RECORD_MAGIC : RECORD_MAGIC_OLD,
-                                   .id = database->snapshot_id,
-                                   .page_count = view->page_count};
+    struct record_header header = {
+        .magic = RECORD_MAGIC, .id = database->snapshot_id, .page_count = view->page_count};
     struct record_range range = {.length = PAGE_BYTES};
     size_t length = sizeof(header);
     memcpy(buffer, &header, sizeof(header));
@@ -509,7 +505,6 @@ static int restore_write(void *context, const void *data, size_t length)
     }
     if (!record_parse(data, length, &header))
         return LEAT_EVERSION;
-    database->has_new_records |= header.magic == RECORD_MAGIC;
     database->last_id = header.id;
     return record_apply(&database->store, data, length) ? 0 : LEAT_EIO;
 }

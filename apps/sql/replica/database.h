@@ -54,7 +54,6 @@ struct database {
     bool is_staged;     /* and it was another gateway's */
     bool is_restoring, is_unsettled;
     uint64_t progress_ns; /* when a record was last applied or a fence sent */
-    bool has_new_records; /* the log has records that release 0.2.0 cannot read */
     struct claims claims;
     struct upkeep upkeep;
 

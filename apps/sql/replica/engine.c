@@ -320,7 +320,7 @@ int engine_begin(struct engine *engine, struct fault *fault)
         engine->schema_epoch = database->schema_epoch;
         engine->cookie = cookie;
         code = open_sqlite(engine, fault);
-        engine->format = cookie ? database_format(database, engine->view.version) : FORMAT_VERSION;
+        engine->format = cookie ? database_format(database, engine->view.version) : FORMAT_LATEST;
         if (!code && engine->format > FORMAT_LATEST)
             code = fault_set(fault, ER_UNAVAILABLE,
                              "Database '%s' needs a later version of leat-sql", database->name);

@@ -14,9 +14,9 @@
 #define FUNCTIONS_MAX 112u
 #define ATTEMPTS_MAX  16u
 
-/* SQLite's user_version, which release 0.2.0 left 0. server/format.c chooses between the two. */
-#define FORMAT_VERSION 2u
-#define FORMAT_LATEST  3u
+/* SQLite's user_version. Below FORMAT_SERVED, server/upgrade.c converts the database first. */
+#define FORMAT_SERVED 2u
+#define FORMAT_LATEST 3u
 
 /* It can follow the collation in the database's row of SCHEMA_TABLE. */
 #define ISOLATION_MARK " LEAT_ISOLATION=requested"
@@ -58,7 +58,6 @@ struct engine {
     bool checks_references;
     bool is_strict; /* what MySQL warns of is an error */
     bool allows_zero_dates;
-    bool needs_latest_format; /* for something that the statement has stored */
     bool has_attachments;
     bool is_preparing, is_killed;
     bool is_ending; /* its work is short, and goes on after its connection has closed */

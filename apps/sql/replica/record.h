@@ -8,7 +8,7 @@
 
 #include "replica/store.h"
 
-/* A gateway of release 0.2.0 stops at the first record of the second kind. */
+/* Release 0.2.0 wrote the first kind, which has the same layout as the second. */
 #define RECORD_MAGIC_OLD 0x3151534cu /* "LSQ1" */
 #define RECORD_MAGIC     0x3251534cu /* "LSQ2" */
 #define CLAIM_MAGIC      0x3243534cu /* "LSC2" */

@@ -43,13 +43,11 @@ void alter_store(struct session *session, const struct table *table)
     const char *definition = table_print(parser_of(session), table, true);
     table_load(parser_of(session), table->name, definition); /* what is stored must load */
     remember(session, table->name, definition);
-    format_note(session, table);
 }
 
 void alter_set_collation(struct session *session, enum collation collation)
 {
     struct engine *engine = session->statement.engine;
-    engine->needs_latest_format |= collation == COLLATION_BYTES || engine->honours_isolation;
     remember(session, "",
              format(parser_of(session), "%s%s", collations[collation].name,
                     engine->honours_isolation ? ISOLATION_MARK : ""));

@@ -341,14 +341,6 @@ static void correct_counter(struct session *session)
     statement->engine->effects = effects;
 }
 
-static void finish_rows(struct session *session)
-{
-    struct statement *statement = &session->statement;
-    correct_counter(session);
-    if (statement->engine->needs_latest_format && !statement->translator.target->attachment)
-        format_raise(session);
-}
-
 /* After a failed statement, whose transaction goes on. */
 static void restore_counters(struct session *session)
 {
@@ -366,7 +358,7 @@ void execute_rows(struct session *session, void (*rows)(struct session *session)
     engine_check_references(statement->engine, session->checks_references);
     bool is_done = statement_try(session, rows);
     end_steps(statement, is_done);
-    if (is_done && !statement_try(session, finish_rows)) {
+    if (is_done && !statement_try(session, correct_counter)) {
         statement->engine->view.is_lost = true; /* its rows remain, so nothing may commit */
         is_done = false;
     }

@@ -349,12 +349,8 @@ void checks_verify(struct session *session, const struct table *table, const str
 void checks_convert(struct session *session, const struct table *table, struct key *key);
 
 /* format.c */
-/* Notes whether the definition needs the latest format. */
-void format_note(struct session *session, const struct table *table);
-/* Records the format that the database needs, and makes every engine read the definitions again. */
+/* Records the format, and makes every engine read the definitions again. */
 void format_announce(struct session *session);
-/* After a change of rows that needs the latest format. */
-void format_raise(struct session *session);
 
 /* temporary.c */
 struct temporary {

@@ -80,7 +80,7 @@ static void run_body(struct session *session)
     engine->view.connection = session->id;
     if (!engine->has_begun)
         start_engine(session, engine);
-    if (engine->format < FORMAT_VERSION && statement->access != ACCESS_DEFINITIONS &&
+    if (engine->format < FORMAT_SERVED && statement->access != ACCESS_DEFINITIONS &&
         statement->body != statement->hooks->upgrade) {
         statement->met_old_format = true;
         parser_fail(&statement->parser, ER_UNAVAILABLE, "The database has not been converted yet");
@@ -94,7 +94,6 @@ static void run_body(struct session *session)
     engine->effects = (struct effects){0};
     engine->attempted = engine->altered = NULL;
     engine->allows_zero_dates = session->allows_zero_dates;
-    engine->needs_latest_format = false;
     engine->on_lock = statement->hooks->on_lock;
     engine->lock_context = session;
     if (statement->access == ACCESS_WRITE && engine == session->transaction.engine)

@@ -75,7 +75,7 @@ static void upgrade_table(struct session *session, const struct table *old)
 void upgrade_database(struct session *session)
 {
     struct engine *engine = session->statement.engine;
-    if (engine->format >= FORMAT_VERSION) /* another connection was first */
+    if (engine->format >= FORMAT_SERVED) /* another connection was first */
         return;
     engine_check_references(engine, false);
     engine->is_spent = true;

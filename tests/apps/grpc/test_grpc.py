@@ -249,12 +249,11 @@ def a_gateway_outlives_its_node(cluster):
 
 
 def an_old_service_is_refused(cluster):
-    service = Service(cluster)
+    service = Service(cluster, "--format", "1")
     service.serve(fault="unasked")
     remote = Remote(Gateway(service.node, "grpc").start(), service)
     remote.session().fails(Code.FAILED_PRECONDITION, "format 2", error=-16)
     fails(lambda: remote.call("add 1"), Code.FAILED_PRECONDITION, "format 2", error=-16)
-    run(service.node, "node", "upgrade")
     service.do("upgrade", "--format", "2")
     same(remote.call("add 1"), "1", "the reply in format 2")
     fails(lambda: remote.query("total"), Code.UNIMPLEMENTED, "no query handler")
@@ -265,4 +264,4 @@ if __name__ == "__main__":
          unary_calls_share_a_session, queries_append_nothing, logins_keep_their_identities,
          an_appended_call_is_never_unavailable, (an_unhealthy_gateway_sends_its_callers_away, nodes(3)),
          a_refused_unary_call_opens_one_session, a_gateway_outlives_its_node, reflection_needs_no_login,
-         (an_old_service_is_refused, nodes(1) | {"feature_level": 6}))
+         (an_old_service_is_refused, nodes(1)))

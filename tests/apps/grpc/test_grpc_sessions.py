@@ -242,11 +242,10 @@ def a_resume_waits_behind_a_backlog(cluster: Any) -> None:
 
 
 def an_old_service_closes_only_the_slot(cluster: Any) -> None:
-    service = Service(cluster)
+    service = Service(cluster, "--format", "1")
     service.serve()
     stream = Shared(Remote(Gateway(service.node, "grpc").start(), service))
     stream.send(stream.attach(0), command(0, "add 5")).closed(0, EVERSION, "format 2")
-    run(service.node, "node", "upgrade")
     service.do("upgrade", "--format", "2")
     stream.send(stream.attach(0), command(0, "add 1")).take(0, "opened")
     same(stream.reply(0, 1), "1", "the reply in format 2")
@@ -255,4 +254,4 @@ def an_old_service_closes_only_the_slot(cluster: Any) -> None:
 if __name__ == "__main__":
     main(sessions_share_a_stream, slow(a_slow_session_delays_no_other), one_request_keeps_all_sessions_alive,
          each_session_has_its_login, a_token_resumes_only_its_session, slow(a_thousand_logins_resume_without_a_hash),
-         a_resume_waits_behind_a_backlog, (an_old_service_closes_only_the_slot, nodes(1) | {"feature_level": 6}))
+         a_resume_waits_behind_a_backlog, (an_old_service_closes_only_the_slot, nodes(1)))

@@ -11,7 +11,7 @@ from typing import Any
 
 from wire import CODEC, CONTROL, Record, batch, gzipped, unbatch
 from brokers import EARLIEST, Partition, Producer, check, equal, leat, nodes
-from cluster import CALM, LEAT, LEATD, LEVEL_1, Cluster, Node, as_user, must_run, skip_unless_root
+from cluster import CALM, LEAT, LEATD, Cluster, Node, as_user, must_run, skip_unless_root
 from fake_store import FakeStore
 from gateways import run_gateway_tests
 from members import ask, lead, run, until
@@ -222,25 +222,6 @@ def backups_keep_the_size(cluster: Cluster) -> None:
                   f"{size(node, topic)} bytes became {size(target, topic)}")
 
 
-def below_level_6(cluster: Cluster) -> None:
-    run(node := cluster.start(), "topic", "create", "t", "--partitions", 1, "--compact")
-    partition, values = leat(cluster).topic(), [bytes(1000)] * 100
-
-    def growth() -> int:
-        before = size(node, partition.topic)
-        equal(partition.values(put(partition, gzipped(*values))), values)
-        return size(node, partition.topic) - before
-    check(growth() > 100000, "a batch was stored compressed before the upgrade")
-    run(node, "node", "upgrade")
-    until(lambda: growth() < 5000, "the gateway to notice the upgrade")
-
-
-def a_start_raises_to_level_6(cluster: Cluster) -> None:
-    node = cluster.start()
-    leat(cluster)
-    equal(ask(node, "node", "ls")["feature_level"], 6)
-
-
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("cb5 readers see the same records as without compression", readers_see_the_same_records, nodes(1)),
@@ -251,6 +232,4 @@ if __name__ == "__main__":
         ("kf6 a compacted topic gives only produced records", compaction_and_gaps, nodes(1)),
         ("kf6 several frames of a codec become one", several_frames_become_one, nodes(1)),
         ("tiered batches are read", tiered_batches_are_read, nodes(1)),
-        ("cb6 a restored topic is no larger", backups_keep_the_size, nodes(1)),
-        ("cb1 a start raises the feature level to 6, and no further", a_start_raises_to_level_6, LEVEL_1 | nodes(1)),
-        ("cb1 the gateway waits for feature level 6", below_level_6, LEVEL_1 | nodes(1))]))
+        ("cb6 a restored topic is no larger", backups_keep_the_size, nodes(1))]))

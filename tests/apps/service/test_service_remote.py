@@ -101,9 +101,6 @@ def invoke_is_kept_and_gives_nothing_locally(cluster):
     node, commands = service.node, f"{service.name}.in"
     os.chmod(cluster.dir, 0o755)
     many = [f"user:{uid}:read" for uid in range(7100, 7104)] + ["everyone:invoke"]
-    for words in ("service", "allow", service.name, *GRANTS), ("log", "allow", "default", *many):
-        refused(node, *words, saying=["leat node upgrade"], code=2)
-    run(node, "node", "upgrade")
     service.do("allow", *GRANTS)
     run(node, "log", "allow", "default", *many)
     refused(node, "topic", "allow", commands, "everyone:invoke+read", saying=["not a grant"], code=2)
@@ -163,4 +160,4 @@ if __name__ == "__main__":
         (slow("SN1: invoke gives nothing through other gateways"), invoke_gives_nothing_else, nodes(1)),
         ("a service has 32 grants", a_service_has_32_grants, nodes(1, more=f"clients: {{uids: [{CALLER}]}}\n")),
         ("SN1: invoke is kept, and gives nothing locally", invoke_is_kept_and_gives_nothing_locally,
-         nodes(1, more=f"clients: {{uids: [{INVOKER}, {CALLER}]}}\n") | {"feature_level": 6})]))
+         nodes(1, more=f"clients: {{uids: [{INVOKER}, {CALLER}]}}\n"))]))

@@ -7,7 +7,7 @@ import os
 import sys
 
 import folders  # noqa: F401
-from cluster import LEVEL_1, check, read_file, run_tests, skip_unless_root, slow
+from cluster import check, run_tests, skip_unless_root, slow
 from disks import Disks
 from members import MIB, ask, create, move, refused, run, settings, until
 from control_relay import Relay
@@ -170,9 +170,6 @@ def completions_restore(node, dest):
 
 def completions(cluster):
     dest = undecided_at_the_cut(cluster)
-    first = json.loads(read_file(dest + "/run-1.json"))  # below level 5, for the releases that know no completions
-    same([first["format"], *(rows(first)["a"][key] for key in ("open_end", "end_offset", "chunk_count"))],
-         [2, True, 1, 2])
     remove(cluster.nodes[0], "a")
     completions_restore(cluster.nodes[0], dest)
     os.remove(*glob.glob(dest + "/run-1-log-*"))
@@ -211,7 +208,7 @@ TESTS = [
     ("bk2 a broken hold gives all logs a new cut", broken_hold, settings(1)),
     (slow("bk2 a full disk breaks the hold, and is backed up"), full_disk, settings(1)),
     ("bk3 logs are created and deleted during a run", catalogue_changes, settings(1)),
-    (slow("bk6 a transaction is undecided at the cut"), completions, LEVEL_1 | settings()),
+    (slow("bk6 a transaction is undecided at the cut"), completions, settings()),
     ("a restore names a run, with or without a cut", runs, settings(1)),
 ]
 

@@ -36,7 +36,7 @@ def gaps(cluster):
     new_log(node, "orders", "first", "second")
     early = records(node, "orders")
     run(node, "backup", dest)
-    check(manifest(dest)["format"] == 2, "release 0.2.0 can read a backup without gaps")
+    check(manifest(dest)["format"] == 7, "release 0.6.0 can read a backup without start offsets")
     in_gap = []
     for _ in range(2):
         append(node, "orders", ["never copied"])
@@ -48,7 +48,7 @@ def gaps(cluster):
               f"the gap is reported: {done}")
     append(node, "orders", ["last"])
     row = rows(ask(node, "backup", dest))["orders"]
-    check((row["copied_records"], row["missed_records"], manifest(dest)["format"]) == (1, 0, 3), f"{row}")
+    check((row["copied_records"], row["missed_records"]) == (1, 0), f"{row}")
     refused(node, "backup", "--verify", dest, code=5, saying=["has a gap in 1"])
     late = records(node, "orders")
     remove(node, "orders")

@@ -166,7 +166,6 @@ struct backup_log {
     bool is_service;       /* libleat-service wrote some record */
     uint64_t snapshot_offset;    /* of a complete snapshot below end_offset; 0: none is known */
     bool has_verdicts;           /* some chunk has a provisional record or a marker */
-    bool was_packed;             /* the log had a PACKED frame */
     bool has_compressed;         /* some chunk has a compressed batch, or a service's run */
     uint64_t settled_offset;     /* its end before the backup fixed the end of any log */
     struct backup_chunk *chunks; /* in order of offset */
@@ -208,7 +207,6 @@ struct backup_log {
     size_t abort_count;
     void *last; /* is read instead of the last record; NULL: none */
     size_t last_bytes;
-    bool has_service_format_2; /* of a service's control log */
 };
 
 /* A log of the cluster whose last copy failed. The backup has an older copy of it, or none. */
@@ -231,7 +229,6 @@ struct backup {
     struct backup_log *logs; /* in order of id */
     size_t log_count;
     bool has_other_history; /* the cluster contradicts the backup */
-    bool may_downgrade;     /* the feature level allows a release that knows no completions */
     bool has_until;         /* a restore cuts the logs at a time */
     uint64_t moved_bytes;
     uint64_t progress_ns;
@@ -396,8 +393,6 @@ static inline bool backup_holds_decisions(const struct backup_log *log)
 void backup_label_put(cJSON *object, const struct backup_log *log);
 /* False: it is malformed. */
 bool backup_label_take(struct backup_log *log, const cJSON *object);
-/* The log means something else without its label, so release 0.2.0 must not restore it. */
-bool backup_needs_labels(const struct backup_log *log);
 /* Is it the marker of a grown or compacted topic, as release 0.2.0 has copied it? */
 bool backup_lacks_label(const struct backup_log *log);
 /* Labels the logs that have none. Call it when they are selected. */
@@ -428,7 +423,6 @@ static inline unsigned backup_service_flag(const struct backup_log *log)
 
 /* A service's snapshots and control record. Only their newest records count. */
 bool backup_holds_state(const struct backup_log *log);
-bool backup_needs_level_7(const struct backup_log *log);
 
 /* Names topic number `part` of the marker's service. False: there is none. */
 bool backup_service_topic(const struct backup_log *marker, unsigned part,
@@ -615,6 +609,6 @@ int restore_check(struct backup *backup, struct backup_log *log, bool wants_all,
                   uint64_t *ret_next_offset);
 /* Makes the cluster's log `restored_id` hold the records from oldest_offset to end_offset. Records
  * that it has already must equal the backup's. */
-int restore_records(struct backup *backup, struct backup_log *log, uint64_t feature_level);
+int restore_records(struct backup *backup, struct backup_log *log);
 
 #endif

@@ -19,7 +19,7 @@ static bool is_same_log(const struct leat_log_entry *entry, const struct leat_lo
 }
 
 /* Within one history, a log's id is never given again and the highest id never falls. Otherwise the
- * logs of the backup would pass for deleted ones. A node of release 0.2.0 has no last_log_id. */
+ * logs of the backup would pass for deleted ones. */
 static int history_check(struct backup *backup, const struct leat_log_entry *entries, size_t count,
                          const cJSON *view)
 {
@@ -31,7 +31,7 @@ static int history_check(struct backup *backup, const struct leat_log_entry *ent
         bool is_taken = at < count && entries[at].log == stored->log;
         backup->has_other_history =
             backup->logs[i].copied_ns != 0 &&
-            (is_taken ? !is_same_log(stored, &entries[at]) : last_id != 0 && stored->log > last_id);
+            (is_taken ? !is_same_log(stored, &entries[at]) : stored->log > last_id);
         if (backup->has_other_history && is_taken)
             return cli_fail(CLI_FAILED, LEAT_EDIVERGED,
                             "backup: log '%s' has number %" PRIu32
@@ -57,7 +57,7 @@ static void catalogue_take_log(struct backup *backup, const struct client_catalo
         log->is_service = false;
     }
     log->entry = *entry;
-    log->has_label = catalogue->has_labels;
+    log->has_label = true;
     log->is_sparse = (catalogue->rows[row].flags & LEAT_BASE_SPARSE) != 0;
     log->label = catalogue->labels[row];
     log->title = title ? *title : (struct leat_title_row){0};
@@ -121,7 +121,6 @@ static int catalogue_take(struct backup *backup, const struct client_catalogue *
                         "new directory",
                         backup->path, backup->cluster, cluster);
     (void)snprintf(backup->cluster, sizeof(backup->cluster), "%s", cluster);
-    backup->may_downgrade = cli_json_number(view, "feature_level") <= LEAT_FEATURE_LEVEL_TOPICS;
     int exit_code = history_check(backup, catalogue->entries, catalogue->count, view);
     if (exit_code == CLI_OK)
         catalogue_take_logs(backup, catalogue, view);

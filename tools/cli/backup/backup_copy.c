@@ -209,14 +209,6 @@ static int copy_chunk_end(struct copy *copy, struct chunk_writer *writer,
                                                      : CLI_OK;
 }
 
-static void frame_note(void *context, uint64_t position, const struct leat_frame *frame,
-                       const void *payload)
-{
-    struct backup_log *log = context;
-    (void)position, (void)payload;
-    log->was_packed |= (frame->type_flags & LEAT_FRAME_FLAG_PACKED) != 0;
-}
-
 static int copy_records(struct copy *copy)
 {
     struct chunk_writer writer = {
@@ -224,7 +216,6 @@ static int copy_records(struct copy *copy)
     struct leat_record record;
     uint64_t look_pos = 0;
     int exit_code = CLI_OK;
-    client_reader_observe(copy->reader, frame_note, copy->log);
     for (uint64_t offset = copy->log->next_offset;
          offset < copy->end_offset && exit_code == CLI_OK;) {
         exit_code = cli_interrupted ? CLI_INTERRUPTED : copy_next(copy, &record);
@@ -356,7 +347,6 @@ static int completion_write(void *context, struct leat_reader *reader, struct le
         rc = chunk_write(&completion->writer, record, &completion->copy.traits);
     struct backup_chunk *chunk = &completion->writer.chunk;
     chunk->is_shifted = record->offset >= completion->copy.log->plan.end_offset + chunk->count;
-    completion->copy.log->plan.next_offset = record->offset + 1;
     return rc;
 }
 
@@ -382,15 +372,6 @@ static int completion_copy(struct backup *backup, struct backup_log *log)
     return rc < 0 ? backup_read_result(backup, log, rc) : rc;
 }
 
-/* An older release looks for the rest of a transaction behind an open end. These records get chunks
- * of their own, which backup_complete_logs() drops. */
-static int copy_open_end(struct copy *copy)
-{
-    copy->log->plan.has_open_end = true;
-    copy->end_offset = copy->log->plan.next_offset;
-    return copy_records(copy);
-}
-
 static int copy_cut(struct copy *copy, struct leat_client *client)
 {
     struct backup_log *log = copy->log;
@@ -412,8 +393,6 @@ static int copy_cut(struct copy *copy, struct leat_client *client)
         exit_code = copy_open(copy, client);
     if (exit_code == CLI_OK)
         exit_code = copy_records(copy);
-    if (exit_code == CLI_OK && copy->backup->may_downgrade && log->plan.completion.count > 0)
-        exit_code = copy_open_end(copy);
     leat_reader_close(copy->reader);
     log->plan.oldest_offset = copy->oldest_offset;
     log->plan.is_copied = exit_code == CLI_OK;

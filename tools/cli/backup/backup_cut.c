@@ -88,11 +88,10 @@ static int attempts_fail(struct backup *backup, int rc)
     if (rc == LEAT_ECONFIG)
         return cli_fail(CLI_FAILED, rc,
                         "backup: this node belongs to a drill: back up the main site instead");
-    if (rc != LEAT_EVERSION && rc != LEAT_EPERM)
+    if (rc != LEAT_EPERM)
         return cli_fail_error(backup->common, rc);
     cut_release(&backup->cut);
-    backup->lacks_cut = rc == LEAT_EPERM ? "only the node's user and root may pause the cluster"
-                                         : "a node runs an older release";
+    backup->lacks_cut = "only the node's user and root may pause the cluster";
     return CLI_OK;
 }
 

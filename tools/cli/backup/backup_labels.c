@@ -68,22 +68,6 @@ bool backup_label_take(struct backup_log *log, const cJSON *object)
            leat_label_is_sane(&log->label);
 }
 
-bool backup_needs_labels(const struct backup_log *log)
-{
-    char stem[LEAT_NAME_BYTES], name[LEAT_NAME_BYTES];
-    if (log->has_verdicts)
-        return true;
-    if (!log->has_label || log->label.role != LEAT_LABEL_TOPIC)
-        return log->has_label &&
-               (log->label.role == LEAT_LABEL_GROUP || log->label.role == LEAT_LABEL_IMAGE ||
-                (log->label.flags & LEAT_LABEL_COMPACTED));
-    if (topic_of_marker(&log->entry, stem) == 0)
-        return true;
-    leat_name_marker(stem, log->label.index, false, name);
-    return (log->label.flags & LEAT_LABEL_COMPACTED) || strcmp(name, log->entry.name) != 0 ||
-           (log->title.name[0] && strcmp(log->title.name, stem) != 0);
-}
-
 bool backup_lacks_label(const struct backup_log *log)
 {
     char stem[LEAT_NAME_BYTES], name[LEAT_NAME_BYTES];

@@ -16,19 +16,13 @@
 #include "base/text/json.h"
 #include "backup/backup.h"
 #include "base/crc.h"
-#include "client/grants.h"
 
-#define MANIFEST_FORMAT     8u /* with start offsets */
-#define FORMAT_WITH_RUNS    7u /* see backup_needs_level_7() */
-#define FORMAT_WITH_BATCHES 6u
-#define FORMAT_WITH_NUMBERS 5u
-#define FORMAT_WITH_LABELS  4u
-#define FORMAT_WITH_GAPS    3u
-#define FORMAT_WITHOUT_GAPS 2u /* which release 0.2.0 reads */
-#define MANIFEST_TEMPORARY  "manifest.tmp"
-#define CIPHER_NAME         "manifest" /* whichever name the file has */
-#define HEAD_FORMAT         "{\"crc32c\":\"%08" PRIx32 "\","
-#define HEAD_BYTES          21u
+#define MANIFEST_FORMAT       8u
+#define FORMAT_WITHOUT_STARTS 7u /* no log has a start offset, so release 0.6.0 reads it */
+#define MANIFEST_TEMPORARY    "manifest.tmp"
+#define CIPHER_NAME           "manifest" /* whichever name the file has */
+#define HEAD_FORMAT           "{\"crc32c\":\"%08" PRIx32 "\","
+#define HEAD_BYTES            21u
 
 #define LOG_NUMBERS(X)                                                                             \
     X("largest_entry", entry.entry_bytes_max)                                                      \
@@ -116,24 +110,6 @@ uint64_t backup_log_reach(const struct backup_log *log, uint64_t offset)
     return offset;
 }
 
-static bool log_has_gaps(const struct backup_log *log)
-{
-    if (log->earlier_count > 0 || log->chunk_count == 0)
-        return log->earlier_count > 0;
-    const struct backup_chunk *last = &log->chunks[log->chunk_count - 1];
-    return log->chunks[0].first_offset != log->first_offset ||
-           backup_log_reach(log, log->first_offset) != last->first_offset + last->count;
-}
-
-/* An older release would ignore a backup's completions and decisions. It still keeps transactions
- * whole, by an open end and by KF16. */
-static bool log_needs_numbers(const struct backup *backup, const struct backup_log *log)
-{
-    if (backup->may_downgrade)
-        return log->completion.count > 0 && !log->has_open_end;
-    return log->backup_number != 0 && (log->has_parts || log->decisions.are_known);
-}
-
 void backup_set_failed(struct backup *backup, const struct leat_log_entry *entry, bool has_failed)
 {
     size_t kept = 0;
@@ -185,10 +161,6 @@ static void log_put(cJSON *object, const struct backup_log *log, bool is_numbere
     cJSON_AddBoolToObject(object, "accepts_replicated", log->entry.accepts_replicated != 0);
     cJSON_AddBoolToObject(object, "transactions", log->has_parts);
     cJSON_AddBoolToObject(object, "verdicts", log->has_verdicts);
-    if (log->was_packed)
-        cJSON_AddTrueToObject(object, "packed");
-    if (log->has_service_format_2)
-        cli_add_number(object, "service_format", 2);
     if (log->has_compressed)
         cJSON_AddTrueToObject(object, "compressed");
     cJSON_AddBoolToObject(object, "open_end", log->has_open_end);
@@ -269,39 +241,13 @@ bool backup_holds_state(const struct backup_log *log)
     return log->label.flags & (LEAT_LABEL_SNAPSHOTS | LEAT_LABEL_CONTROL);
 }
 
-/* Release 0.4 would restore such a log at feature level 6, where nobody can append a run. */
-bool backup_needs_level_7(const struct backup_log *log)
-{
-    struct leat_grant grants[LEAT_ALLOW_GRANTS];
-    for (unsigned i = client_grants_of(&log->entry, &log->title, grants); i-- > 0;) {
-        if (grants[i].may == LEAT_MAY_INVOKE)
-            return true;
-    }
-    return log->has_service_format_2 || (backup_service_flag(log) && log->has_compressed);
-}
-
 int backup_save(const struct backup *backup, const char *name)
 {
     cJSON *root = cJSON_CreateObject();
-    bool has_gaps = false, needs_labels = false, needs_numbers = false, needs_batches = false;
-    bool needs_runs = false, has_starts = false;
-    for (size_t i = 0; i < backup->log_count; i++) {
-        has_gaps |= log_has_gaps(&backup->logs[i]);
+    bool has_starts = false;
+    for (size_t i = 0; i < backup->log_count; i++)
         has_starts |= backup->logs[i].start_offset != 0;
-        needs_runs |= backup_needs_level_7(&backup->logs[i]);
-        needs_batches |=
-            backup_service_flag(&backup->logs[i]) != 0 || backup->logs[i].has_compressed;
-        needs_numbers |= log_needs_numbers(backup, &backup->logs[i]);
-        needs_labels |= backup_needs_labels(&backup->logs[i]);
-    }
-    cli_add_number(root, "format",
-                   has_starts      ? MANIFEST_FORMAT
-                   : needs_runs    ? FORMAT_WITH_RUNS
-                   : needs_batches ? FORMAT_WITH_BATCHES
-                   : needs_numbers ? FORMAT_WITH_NUMBERS
-                   : needs_labels  ? FORMAT_WITH_LABELS
-                   : has_gaps      ? FORMAT_WITH_GAPS
-                                   : FORMAT_WITHOUT_GAPS);
+    cli_add_number(root, "format", has_starts ? MANIFEST_FORMAT : FORMAT_WITHOUT_STARTS);
     cJSON_AddStringToObject(root, "cluster", backup->cluster);
     cli_add_number(root, "finished_ns", backup->finished_ns);
     cli_add_number(root, "run", backup->number);
@@ -385,8 +331,6 @@ static bool log_take(struct backup_log *log, const cJSON *object, const struct b
     log->entry.accepts_replicated = cli_json_number(object, "accepts_replicated") != 0;
     log->has_parts = cli_json_number(object, "transactions") != 0;
     log->has_verdicts = cli_json_number(object, "verdicts") != 0;
-    log->was_packed = cli_json_number(object, "packed") != 0;
-    log->has_service_format_2 = cli_json_number(object, "service_format") >= 2;
     log->has_compressed = cli_json_number(object, "compressed") != 0;
     log->has_open_end = cli_json_number(object, "open_end") != 0;
     log->is_service = cli_json_number(object, "service") != 0;
@@ -499,7 +443,7 @@ static bool has_file(const struct backup *backup, const char *name)
     return faccessat(backup->directory, name, F_OK, 0) == 0;
 }
 
-/* An older release drops the number of the last backup from the manifest. */
+/* A manifest that a release before 0.4 has rewritten lacks the number of the last backup. */
 static int newest_load(struct backup *backup, const char *name)
 {
     char next[BACKUP_NAME_BYTES];

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The older way to choose where a backup ends in each log. It serves only where the cluster gives
- * no cut: beside nodes of a release before 0.4, and for an ordinary user. Nothing else depends on
- * it.
+ * Chooses where a backup ends in each log, for an ordinary user, to whom the cluster gives no cut.
  */
 #ifndef LEAT_TOOLS_BACKUP_PLAN_H
 #define LEAT_TOOLS_BACKUP_PLAN_H

@@ -85,7 +85,6 @@ static int control_read(struct backup *backup, struct backup_log *log, struct co
     chunk_reader_end(&reader);
     if (!is_known)
         memset(control, 0, sizeof(*control));
-    log->has_service_format_2 = control->format >= 2;
     *ret_is_known = is_known;
     return exit_code;
 }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "leat/admin.h"
+#include "leat/cluster.h"
 #include "log/leat_tier.h"
 #include "backup/backup_gaps.h"
 #include "backup/restore_namesake.h"
@@ -278,12 +279,8 @@ static int log_create(struct restore *restore, struct backup_log *log)
         int exit_code = restore_delete_namesake(&restore->backup, log);
         if (exit_code != CLI_OK)
             return exit_code;
-        rc = restore->feature_level >= LEAT_FEATURE_LEVEL_TOPICS
-                 ? client_log_create_labelled(common->socket, &settings, log->is_sparse != 0,
-                                              &labelled, BACKUP_PATIENCE_NS, &log->restored_id, why,
-                                              sizeof(why))
-                 : leat_restore_create(common->socket, &settings, labelled.replicas,
-                                       BACKUP_PATIENCE_NS, &log->restored_id, why, sizeof(why));
+        rc = client_log_create_labelled(common->socket, &settings, log->is_sparse != 0, &labelled,
+                                        BACKUP_PATIENCE_NS, &log->restored_id, why, sizeof(why));
     }
     if (rc != LEAT_OK)
         return fail_change(log, rc, why);
@@ -354,8 +351,7 @@ static int log_mark(struct restore *restore, struct backup_log *log)
 
 static int log_fill(struct restore *restore, struct backup_log *log)
 {
-    return log->keeps_settings ? CLI_OK
-                               : restore_records(&restore->backup, log, restore->feature_level);
+    return log->keeps_settings ? CLI_OK : restore_records(&restore->backup, log);
 }
 
 /* The first offset at which the restore appends anything but the log's own record. */
@@ -380,7 +376,7 @@ static int log_fork(struct restore *restore, struct backup_log *log)
     bool has_readers = log->label.role == LEAT_LABEL_PLAIN ||
                        log->label.role == LEAT_LABEL_PARTITION ||
                        log->label.role == LEAT_LABEL_SERVICE;
-    if (log->keeps_settings || !has_readers || restore->feature_level < LEAT_FEATURE_LEVEL_TOPICS)
+    if (log->keeps_settings || !has_readers)
         return CLI_OK;
     int rc =
         client_log_fork(restore->backup.common->socket, log->restored_id, &fork, why, sizeof(why));
@@ -399,45 +395,19 @@ static int logs_each(struct restore *restore, int (*step)(struct restore *, stru
     return exit_code;
 }
 
-/* Any user may expect a restored topic or transaction's log to take keys and transactions. Labels
- * are kept if every node can store them. */
-static int level_raise(struct restore *restore)
+static int level_raise(const struct restore *restore)
 {
     const struct backup *backup = &restore->backup;
-    const char *socket = backup->common->socket;
-    char why[256] = "";
-    uint32_t needed = 0, level = (uint32_t)restore->feature_level;
-    bool has_labels = false, was_packed = false;
-    for (size_t i = 0; i < backup->log_count; i++) {
-        const struct backup_log *log = &backup->logs[i];
-        if (!log->selected || (log->keeps_settings && log->start_offset == 0))
-            continue;
-        was_packed |= log->was_packed;
-        has_labels |= log->has_label && log->restored_id == 0;
-        struct leat_grant grants[LEAT_ALLOW_GRANTS];
-        if (log->start_offset != 0 || needed == LEAT_FEATURE_LEVEL_START_OFFSET)
-            needed = LEAT_FEATURE_LEVEL_START_OFFSET;
-        else if (backup_needs_level_7(log) || needed == LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2)
-            needed = LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2;
-        else if (backup_service_flag(log) || log->has_compressed ||
-                 client_grants_of(&log->entry, &log->title, grants) > LEAT_LOG_GRANTS)
-            needed = LEAT_FEATURE_LEVEL_PACKED;
-        else if (needed < LEAT_FEATURE_LEVEL_TOPICS && backup_needs_labels(log))
-            needed = LEAT_FEATURE_LEVEL_TOPICS;
-        else if (needed == 0 && (log->has_parts || log->label.role == LEAT_LABEL_TOPIC))
-            needed = LEAT_FEATURE_LEVEL_TRANSACTIONS;
-    }
-    if (was_packed && level < LEAT_FEATURE_LEVEL_PACKED && needed < LEAT_FEATURE_LEVEL_PACKED &&
-        client_raise_level(socket, LEAT_FEATURE_LEVEL_PACKED, &level, why, sizeof(why)) != LEAT_OK)
-        cli_warn(backup->common, "the logs can become larger than they were: %s", why);
-    if (has_labels && level < LEAT_FEATURE_LEVEL_TOPICS &&
-        client_raise_level(socket, LEAT_FEATURE_LEVEL_TOPICS, &level, why, sizeof(why)) !=
-            LEAT_OK &&
-        needed < LEAT_FEATURE_LEVEL_TOPICS)
-        cli_warn(backup->common, "the logs get new UUIDs: %s", why);
-    int rc =
-        level < needed ? client_raise_level(socket, needed, &level, why, sizeof(why)) : LEAT_OK;
-    restore->feature_level = level;
+    char why[512] = "";
+    uint32_t level = (uint32_t)restore->feature_level;
+    bool has_start = false;
+    for (size_t i = 0; i < backup->log_count; i++)
+        has_start |= backup->logs[i].selected && backup->logs[i].start_offset != 0;
+    if (!has_start || level >= LEAT_FEATURE_LEVEL_START_OFFSET)
+        return CLI_OK;
+    int rc = leat_cluster_upgrade(backup->common->socket, &level, why, sizeof(why));
+    if (rc == LEAT_OK && level < LEAT_FEATURE_LEVEL_START_OFFSET)
+        rc = LEAT_EINVAL;
     return rc == LEAT_OK
                ? CLI_OK
                : cli_fail(cli_exit_for(rc), rc, "restore: cannot raise the feature level: %s",

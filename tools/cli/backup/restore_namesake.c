@@ -27,7 +27,7 @@ static const struct leat_label_row *namesake_find(const struct backup *backup,
 {
     char other[LEAT_LOG_NAME_BYTES];
     if (!marker->selected || !marker->has_label || marker->label.role != LEAT_LABEL_TOPIC ||
-        topic_of_marker(&marker->entry, stem) == 0 || !catalogue->has_labels)
+        topic_of_marker(&marker->entry, stem) == 0)
         return NULL;
     for (uint32_t i = 0; i < catalogue->count; i++) {
         const struct leat_label_row *label = &catalogue->labels[i];

@@ -267,21 +267,13 @@ static int import_append(struct import *import)
     return exit_code;
 }
 
-static int import_origin(struct import *import)
+static void import_origin(struct import *import)
 {
-    const struct cli_common *common = import->backup->common;
     struct leat_result result;
-    char why[256] = "";
-    int rc =
-        client_raise_level(common->socket, LEAT_FEATURE_LEVEL_TRANSACTIONS, NULL, why, sizeof(why));
-    if (rc != LEAT_OK)
-        return cli_fail(cli_exit_for(rc), rc, "restore: cannot raise the feature level: %s",
-                        why[0] ? why : leat_error_text(rc));
     import->error = leat_restore_origin(import->client, import->log->restored_id,
                                         import->log->oldest_offset, BACKUP_PATIENCE_NS, &result);
     if (import->error == LEAT_OK)
         import->next_offset = import->equal_offset = import->log->oldest_offset;
-    return CLI_OK;
 }
 
 /* Another writer's refused append or fence moves the log's time. All later records show that. */
@@ -303,7 +295,7 @@ static int import_round(struct import *import, uint64_t *ret_began_offset)
     if (exit_code == CLI_OK)
         exit_code = import_survey(import);
     if (exit_code == CLI_OK && import->next_offset == 0 && import->log->oldest_offset > 0)
-        exit_code = import_origin(import);
+        import_origin(import);
     *ret_began_offset = import->next_offset;
     if (exit_code == CLI_OK && import->error == LEAT_OK)
         exit_code = import_append(import);
@@ -320,8 +312,8 @@ static int import_failed(const struct import *import)
         return cli_fail(CLI_FAILED, LEAT_EPERM, RESTORE_DENIED);
     if (import->error == LEAT_EFENCEDOUT)
         return cli_fail(CLI_FAILED, import->error,
-                        "restore: log '%s' has a fence, and its leader does not restore records "
-                        "behind one: upgrade the nodes, or delete the log",
+                        "restore: log '%s' has a fence, and its leader has not heard of the "
+                        "restore: run the command again, or delete the log",
                         import->log->entry.name);
     return cli_fail_append(common, import->error);
 }
@@ -341,12 +333,9 @@ static int import_pass_fence(struct import *import, uint64_t *ret_began_offset)
                                                            : exit_code;
 }
 
-int restore_records(struct backup *backup, struct backup_log *log, uint64_t feature_level)
+int restore_records(struct backup *backup, struct backup_log *log)
 {
-    struct import import = {.backup = backup,
-                            .log = log,
-                            .packs = feature_level >= LEAT_FEATURE_LEVEL_PACKED &&
-                                     !backup_service_flag(log)};
+    struct import import = {.backup = backup, .log = log, .packs = !backup_service_flag(log)};
     uint64_t first_offset = 0;
     uint64_t began_offset = 0;
     unsigned fruitless = 0;

@@ -88,8 +88,7 @@ static int log_judge(const struct cli_common *common, const struct restore_targe
     return CLI_OK;
 }
 
-/* Log time never goes back, so a later fence or refusal rules out the original timestamps. A node
- * of release 0.2.0 does not tell the log's time, and never restores into a log with a fence. */
+/* Log time never goes back, so a later fence or refusal rules out the original timestamps. */
 static int log_check_state(struct backup *backup, struct backup_log *log, uint64_t next_offset)
 {
     const char *advice = log->restored_id == LEAT_DEFAULT_LOG
@@ -99,16 +98,11 @@ static int log_check_state(struct backup *backup, struct backup_log *log, uint64
     uint64_t first_ns = 0;
     cJSON *state = NULL;
     int exit_code = cli_copy_state(backup->common, log->restored_id, &state);
-    bool tells_time = cJSON_HasObjectItem(state, "time_ns");
     uint64_t log_ns = cli_json_number(state, "time_ns");
     log->found.fence_epoch = cli_json_number(state, "writer_epoch");
     cJSON_Delete(state);
     if (exit_code != CLI_OK || next_offset >= log->end_offset)
         return exit_code;
-    if (!tells_time && log->found.fence_epoch != 0)
-        return cli_fail(CLI_FAILED, LEAT_EFENCEDOUT,
-                        "restore: log '%s' has a fence: upgrade the nodes, or %s", log->entry.name,
-                        advice);
     if (first < log->end_offset)
         exit_code = restore_time_at(backup, log, first, &first_ns);
     if (exit_code == CLI_OK && first < log->end_offset && log_ns > first_ns)

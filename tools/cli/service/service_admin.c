@@ -32,8 +32,8 @@ static const char create_help[] =
     "usage: leat service create NAME [OPTION...]\n"
     "\n"
     "Creates a replicated service: the topics NAME.in, NAME.out, NAME.snap and NAME.ctl. By\n"
-    "default it keeps all commands and output. It raises the feature level to 6. Run the command\n"
-    "again to complete an interrupted one.\n"
+    "default it keeps all commands and output. Run the command again to complete an\n"
+    "interrupted one.\n"
     "\n"
     "  --replicas N            1, 3, 5 or 7 [as for leat topic create]\n"
     "  --segment SIZE          file size of the commands and the output: 4MiB to 1GiB [16MiB]\n"
@@ -182,7 +182,6 @@ static const struct right {
 struct grants {
     struct leat_log_grants logs[STORE_LOGS];
     unsigned server_count;
-    bool has_invoke;
 };
 
 static int grant_add(const struct cli_common *common, char *word, struct grants *grants)
@@ -208,7 +207,6 @@ static int grant_add(const struct cli_common *common, char *word, struct grants 
                          "too many grants, expected at most %u: put several users in a group, or "
                          "allow every login of the gateways with everyone:invoke",
                          LEAT_ALLOW_GRANTS);
-    grants->has_invoke |= right->may[STORE_IN] == LEAT_MAY_INVOKE;
     for (enum store_log log = 0; log < STORE_LOGS; log++) {
         struct leat_log_grants *list = &grants->logs[log];
         grant.may = right->may[log];
@@ -377,28 +375,12 @@ static int create_fail(const struct cli_common *common, const struct creation *c
 static int create_topics(const struct cli_common *common, struct creation *create)
 {
     char why[512] = "";
-    uint32_t level = 0;
-    int rc =
-        client_raise_level(common->socket, LEAT_FEATURE_LEVEL_PACKED, &level, why, sizeof(why));
-    if (rc == LEAT_EPERM)
-        return cli_fail(CLI_FAILED, rc,
-                        "service create: services need feature level 6: an operator must run 'leat "
-                        "node upgrade'");
-    if (rc != LEAT_OK)
-        return cli_operated(common, rc, why);
-    if (level < LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2 &&
-        (needs_format_2(create) || create->grants.has_invoke))
-        return cli_fail(CLI_FAILED, LEAT_EINVAL,
-                        "service create: %s needs feature level 7: run 'leat node upgrade' first",
-                        create->grants.has_invoke ? "the right invoke"
-                        : create->has_format      ? "--format 2"
-                                                  : "--snapshot-age");
-    if (!create->has_format) /* below that level, the cluster can still return to release 0.4 */
-        create->format = level < LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2 ? 1 : SERVICE_FORMAT;
+    if (!create->has_format)
+        create->format = SERVICE_FORMAT;
     for (enum store_log log = create->found; log < STORE_LOGS; log++) {
         struct leat_topic_info topic = topic_of(common->operands[0], log, &create->logs[log]);
         topic.replicas = (uint32_t)create->replicas;
-        rc = leat_topic_define(common->socket, &topic, create->timeout_ns, why, sizeof(why));
+        int rc = leat_topic_define(common->socket, &topic, create->timeout_ns, why, sizeof(why));
         if (rc != LEAT_OK)
             return create_fail(common, create, log, rc, why);
     }

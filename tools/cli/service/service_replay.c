@@ -328,10 +328,6 @@ int cli_service_replay(int count, char **arguments)
         return cli_usage(&common, "expected NAME, then -- and a PROGRAM");
     if (key_file && !backup)
         return cli_usage(&common, "--key-file needs --backup");
-    /* In release 0.5.0, --from was a prefix of --from-snapshot. */
-    if (!has_history && filter.from_text && snapshot_offset == 0 &&
-        cli_number(filter.from_text, UINT64_MAX - 1, &snapshot_offset))
-        filter.from_text = NULL;
     if (history_filter_is_given(&filter) && !has_history)
         return cli_usage(
             &common, "--from, --to, --user, --session, --match, --rejected, -n and --count need "

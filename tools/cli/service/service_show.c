@@ -95,8 +95,6 @@ int cli_service_health(const struct cli_common *common, const cJSON *view, cJSON
     cJSON *array = cJSON_AddArrayToObject(report, "services");
     struct listed_service *services;
     size_t count;
-    if (cli_json_number(view, "feature_level") < LEAT_FEATURE_LEVEL_PACKED)
-        return CLI_OK;
     int rc = survey_list(common->socket, &services, &count);
     if (rc != LEAT_OK) /* the report's problems are the better explanation */
         return cli_json_number(report, "healthy") ? cli_fail_look(common, rc) : CLI_OK;

@@ -5,8 +5,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/layout/membership.h"
-#include "client/catalogue.h"
 #include "service/service.h"
 
 static const char snapshot_help[] =
@@ -193,10 +191,7 @@ static int upgrade_check(struct step *step)
 /* A script that is run again has what it asked for. */
 static int format_run(struct step *step)
 {
-    int rc = client_check_level(store.socket, LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2, "format 2",
-                                store.why, sizeof(store.why));
-    if (rc == LEAT_OK)
-        rc = step_format(&store);
+    int rc = step_format(&store);
     cli_add_number(step->result, "format", step->format);
     SAY(step, "the service has format %" PRIu64 "%s", step->format,
         rc == LEAT_EEXISTS ? " already" : "");

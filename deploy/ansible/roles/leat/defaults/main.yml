@@ -8,7 +8,6 @@ leat_replaces: 0  # the id of the node that the host takes over from
 leat_packages: "{{ playbook_dir }}/../../dist"
 leat_allow_downgrade: false  # they may be older than the installed ones; only before the feature level is raised
 
-leat_feature_level: ""  # of a new cluster, for programs with an older libleat; empty: the newest
 leat_encrypt: true  # two runs of upgrade.yml turn it on in a cluster that runs without it
 # A directory on the controller for the CA and the nodes' certificates and keys. Keep it secret, and back it up.
 leat_certificates: "{{ inventory_dir }}/certificates/{{ leat_cluster }}"

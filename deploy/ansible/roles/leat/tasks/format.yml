@@ -11,4 +11,3 @@
          (['--join', leat_token] if leat_token is defined else []) }}
     chdir: /
     creates: "{{ leat_data_dir }}/identity"
-  environment: {LEAT_FEATURE_LEVEL: "{{ leat_feature_level }}"}

@@ -16,5 +16,3 @@
           map(attribute='inventory_hostname') }}
     - name: Format
       ansible.builtin.import_tasks: format.yml
-    - name: Note that the cluster is new
-      ansible.builtin.set_fact: {leat_founded: true}

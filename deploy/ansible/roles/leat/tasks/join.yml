@@ -15,15 +15,6 @@
     - name: Configure
       ansible.builtin.import_tasks: configure.yml
       vars: {leat_listed: "{{ groups.leat }}"}
-    # Packages before 0.5 found a cluster at level 1.
-    # An older cluster may have programs that cannot read the new level, so its operator decides.
-    - name: Raise a new cluster's feature level for its client nodes
-      ansible.builtin.command: leat node upgrade
-      delegate_to: "{{ leat_members | first | default(inventory_hostname) }}"
-      when:
-        - "'leat_clients' in group_names and hostvars[leat_members | first].leat_founded | default(false)"
-        - not leat_feature_level
-      changed_when: true
     - name: Register the node
       ansible.builtin.command:
         argv: >-
