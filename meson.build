@@ -70,8 +70,8 @@ endforeach
 if with_tests
   cmocka_dep = dependency('cmocka')
   subdir('tests')
-  add_test_setup('short', exclude_suites: ['slow', 'long'], timeout_multiplier: 4, env: {'LEAT_TEST_PATIENCE': '4'},
-    is_default: true)
+  add_test_setup('short', exclude_suites: ['slow', 'long'], timeout_multiplier: 4,
+    env: {'LEAT_TEST_PATIENCE': '4', 'LEAT_TEST_STAGE': 'short'}, is_default: true)
   add_test_setup('all')
 else
   test('three nodes survive the death of their leader', find_program('tools/demo.sh'), args: files('LICENSE'),

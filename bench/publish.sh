@@ -31,8 +31,8 @@ engine_only=' paired paired-again agreement partitions bypass streams loss netwo
 
 # unchanged NAME COMMIT: whether the source of the set's programs is as in that commit, apart from the version
 unchanged() {
-  local others=(':!*.md' ':!docs' ':!debian' ':!deploy' ':!tests/*/test_*' ':!tests/sim' ':!tests/service_sim'
-    ':!tests/passed.txt') changes
+  local others=(':!*.md' ':!docs' ':!debian' ':!deploy' ':!tests/*/test_*' ':!tests/sim' ':!tests/service_sim')
+  local changes
   [[ $engine_only != *[[:space:]]$1[[:space:]]* ]] || others+=(':!apps' ':!bindings' ':!service' ':!tests')
   changes=$(git diff -I "^  version: '" "$2" HEAD -- "${others[@]}" 2>/dev/null) && [ -z "$changes" ]
 }

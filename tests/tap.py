@@ -15,7 +15,7 @@ class Skip(Exception):
 
 
 def fresh_seed():
-    """For a test that explores. tools/test_run.py chooses it, and repeats it after a failure."""
+    """For a test that explores. tools/test_run.py gives a fresh one only to the soak, and repeats one that has failed."""
     seed = int(os.environ.get("LEAT_FRESH_SEED") or int.from_bytes(os.urandom(4), "little"))
     print(f"# LEAT_FRESH_SEED={seed}", file=sys.stderr, flush=True)
     return seed

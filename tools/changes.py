@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Asks git what has changed. The linter and the selection of tests share this."""
+"""Asks git, for the linter and the test runner."""
 import re
 import subprocess
 from pathlib import Path
@@ -26,10 +26,3 @@ def last_release(root: Path = Path()) -> str:
     if not (heading := re.search(r"^## \S+ \(([0-9a-f]{7,})\)$", text, re.M)):
         raise GitError(f"{changelog} names no release's commit")
     return git("rev-list", "-1", heading[1], "--", root=root).strip()
-
-
-def changed_files(since: str, root: Path = Path()) -> list[str]:
-    """What differs between a commit and the working tree, including new and deleted files."""
-    tracked = git("diff", "-z", "--name-only", "--no-renames", since, "--", root=root)
-    new = git("ls-files", "-z", "--others", "--exclude-standard", root=root)
-    return sorted(set((tracked + new).split("\0")) - {""})

@@ -4,8 +4,7 @@
 # there as a user with sudo. They must pass and leave no service enabled. Needs root. Nothing is left behind:
 # all mounts and processes are in namespaces of their own and end with them.
 #
-# usage: tools/clean_debian.sh [--quick] [--release NAME] [--confined] [--containerfile | --packages]
-#   --quick          tools/test.sh --quick
+# usage: tools/clean_debian.sh [--release NAME] [--confined] [--containerfile | --packages]
 #   --release NAME   bookworm (Debian 12) or trixie (Debian 13) [bookworm]
 #   --confined       with a default container's limits: no io_uring, mounts or namespaces, and 64 MB of /dev/shm
 #   --containerfile  runs the Containerfile's steps instead, on trixie and confined
@@ -18,10 +17,9 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-quick='' release=bookworm confined=false containerfile=false packages=false arguments=("$@")
+release=bookworm confined=false containerfile=false packages=false arguments=("$@")
 while [ $# -gt 0 ]; do
   case $1 in
-    --quick) quick=' --quick' ;;
     --confined) confined=true ;;
     --containerfile) containerfile=true confined=true release=trixie ;;
     --packages) packages=true ;;
@@ -173,6 +171,6 @@ if $packages; then
 fi
 units=$(enabled_units)
 inside 'tools/demo.sh --keep LICENSE'
-inside "tools/test.sh$quick"
+inside tools/test.sh
 diff <(echo "$units") <(enabled_units) || { say 'FAILED: the commands have enabled these services'; failed=1; }
 exit $failed

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Keeps the seeds that have failed until they pass, beside the recorded passes in $XDG_CACHE_HOME/leat."""
+"""Keeps the seeds that have failed until they pass, in $XDG_CACHE_HOME/leat/failed-seeds."""
 from pathlib import Path
 from urllib.parse import quote
 
@@ -15,9 +15,6 @@ class FailedSeeds:
 
     def stored(self) -> list[int]:
         return sorted(int(path.stem) for path in self.folder.glob("*.seed"))
-
-    def exist_in_any_variant(self) -> bool:
-        return any(self.folder.rglob("*.seed"))
 
     def update(self, seed: int, passed: bool) -> None:
         path = self.folder / f"{seed}.seed"

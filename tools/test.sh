@@ -1,30 +1,19 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Usage: tools/test.sh --changed [--since COMMIT]
-#        tools/test.sh [--all | --release [engine | suites] | --no-gates | --quick | --stage STAGE...]
-#        tools/test.sh --build STAGE...
+# Usage: tools/test.sh [check | engine | interop | soak]... [--hours H] [--list] [--only PATTERN...]
 #
-# Installs missing packages, builds in build-test/ (or $LEAT_BUILD_ROOT) and runs the stage "first".
-#   --changed   only the linters, and the short tests of what changed since COMMIT [HEAD]
-#   --all       every stage but "endurance", without the jobs that have passed with the same inputs
-#   --release   the same with "endurance", and with full-sized logs over DPDK in the short tests.
-#               "suites" runs only that stage, and "engine" all the others.
-#   --no-gates  the stages first, short, slow, suites and sanitized
-#   --quick     the same as no option
-#   --stage     only the named stages, for example after a failure
-#   --build     only builds what the named stages need
+# Installs missing packages, builds in build-test/ (or $LEAT_BUILD_ROOT) and runs tests. Without arguments it runs the
+# first part of `check`, which needs no privileges. Run the commands as root.
+#   check     unit tests, fixed seeds, a test of each feature on real nodes, the bindings and the linters
+#   engine    the slow system tests, sanitizers, the simulator, planted bugs, chaos and the endurance test
+#   interop   the gateways' clients, the bindings, the packages, Ansible, QEMU and the previous release
+#   soak      fresh seeds and fuzzing
 #
-# Stages:
-#   first       unit tests, the simulator, real nodes over DPDK and UDP, a service and each gateway
-#   short       the other tests of .ci/run: every feature on real nodes, bindings, compatibility, linters
-#   endurance   five nodes under every load and fault, for at least 30 minutes
-#   slow        long system tests, the model checkers, upgrades and measurements
-#   suites      the slow tests with other people's software: clients, servers, runtimes, Ansible, QEMU
-#   sanitized   tests under ASan, LeakSanitizer and UBSan, and clang's warnings for every source
-#   sim         700 fresh simulator seeds, and at least 200 on its other builds and profiles
-#   planted     every planted bug
-#   chaos       every row of tests/chaos, with a fresh seed
-#   fuzz        at least ten seconds for each fuzz target
+#   --only PATTERN...  only the jobs with these names, such as 'system tail*'. Without a command it looks among all
+#                      jobs, and saves the link-time optimization. A sanitized job's pattern begins with "sanitized".
+#   --list             prints the jobs instead of running them
+#   --hours H          repeats the jobs until one fails, and starts none after this time
+#   --rest             `check` without its first part
 #
 # The last line is "N passed, N failed, N skipped". A subtest, a seed, a bug, a row and a target count
 # as one each. The run fails on a skip that tests/expected-skips.txt does not list, and on a count
@@ -35,44 +24,30 @@ cd "$(dirname "$0")/.."
 # shellcheck source=/dev/null
 . tools/build_steps.sh
 
-engine_stages=(first short endurance slow sanitized sim planted chaos fuzz)
-all_stages=("${engine_stages[@]}" suites)
-
 usage_error() {
   echo "test.sh: $1; see tools/test.sh --help" >&2
   exit 2
 }
 
-mode=${1:-} since=()
-case $mode in
-  '' | --quick) stages=(first) ;;
-  --changed) stages=(first short) ;;
-  --no-gates) stages=(first short slow suites sanitized) ;;
-  --all) stages=(first short slow sanitized sim planted chaos fuzz suites) ;;
-  --release) stages=("${all_stages[@]}") ;;
-  --stage | --build) stages=("${@:2}") ;;
-  -h | --help) sed -n '3,/^set /s/^# \?//p' "$0"; exit 0 ;;
-  *) usage_error "unknown option $1" ;;
-esac
-if [[ $mode =~ ^--(changed|all)$ && ${2:-} = --since ]]; then
-  [ $# -eq 3 ] || usage_error "--since needs one commit"
-  git rev-parse --quiet --verify "$3^{commit}" >/dev/null || usage_error "'$3' is no commit"
-  [ "$mode" = --changed ] || echo "--since has no effect with --all, which skips only what has passed"
-  since=(--since "$3")
-elif [[ $mode = --release && $# -eq 2 ]]; then
-  case $2 in
-    engine) stages=("${engine_stages[@]}") ;;
-    suites) stages=(suites) ;;
-    *) usage_error "--release takes engine or suites, not '$2'" ;;
+groups=() only=() options=() is_rest=false is_listing=false
+while [ $# -gt 0 ]; do
+  case $1 in
+    check | engine | interop | soak) groups+=("$1") ;;
+    --only) [ $# -gt 1 ] || usage_error "--only needs a pattern"; only=("$@"); break ;;
+    --hours) [[ ${2:-} =~ ^[0-9]*\.?[0-9]+$ ]] || usage_error "--hours needs a number"; options+=("$1" "$2"); shift ;;
+    --list) is_listing=true ;;
+    --rest) is_rest=true ;;
+    -h | --help) sed -n '3,/^set /s/^# \?//p' "$0"; exit 0 ;;
+    *) usage_error "unknown argument '$1'" ;;
   esac
-else
-  [ $# -le 1 ] || [[ $mode =~ ^--(stage|build)$ ]] || usage_error "one option at most"
-fi
-[ ${#stages[@]} -gt 0 ] || usage_error "$mode needs one or more of: ${all_stages[*]}"
-for stage in "${stages[@]}"; do
-  printf '%s\n' "${all_stages[@]}" | grep -xF -- "$stage" >/dev/null ||
-    usage_error "unknown stage '$stage'; the stages are: ${all_stages[*]}"
+  shift
 done
+wanted() { [[ " ${groups[*]} " == *" $1 "* ]]; }
+if $is_rest; then
+  wanted check || usage_error "--rest belongs to check"
+elif wanted check || { [ -z "${groups[*]}${only[*]}" ] && ! $is_listing; }; then
+  groups=(first "${groups[@]}")
+fi
 
 export LEAT_TEST_PATIENCE=4 # multiplies every timeout, for slow machines
 export ASAN_OPTIONS=detect_leaks=1:detect_stack_use_after_return=0 UBSAN_OPTIONS=halt_on_error=1
@@ -80,12 +55,19 @@ export LSAN_OPTIONS=suppressions=$PWD/tests/foreign-leaks.txt:print_suppressions
 build_root=$(realpath -m "${LEAT_BUILD_ROOT:-build-test}")
 export XDG_STATE_HOME=$build_root/state # tests must not find the developer's own `leat cluster`
 unset LEAT_SOCKET
-began=$(date +%s.%N)
-is_short=false lto=true # the short stages alone link without it, which saves a minute
-if [[ ${stages[*]} =~ ^(first|short|\ )+$ ]]; then is_short=true lto=false; fi
-if [ "$mode" = --release ]; then export CI=true; fi
+selection=("$build_root" "${groups[@]}" "${only[@]}")
 
-wanted() { [[ " ${stages[*]} " == *" $1 "* ]]; }
+packages=--tests lto=false is_sanitized=false # the linker's optimization takes a minute
+if wanted engine || wanted interop || wanted soak; then
+  packages=--all-tests lto=true
+  export CI=true # no test may be skipped for lack of a toolchain
+elif [ "${groups[*]}" = first ]; then
+  packages=--first-tests
+fi
+if { wanted engine || [ -z "${groups[*]}" ]; } && [[ -z ${only[*]} || " ${only[*]}" == *' sanitized'* ]]; then
+  packages=--all-tests is_sanitized=true
+fi
+
 say() { echo "[$SECONDS s] $1"; }
 
 # configure BUILD [MESON_OPTION...]
@@ -118,47 +100,43 @@ build() {
 }
 
 build_all() {
-  local targets
-  configure plain -Dlto=$lto
-  if wanted chaos && ! grep -q faultdisk "$build_root/plain/build.ninja"; then
-    meson setup --reconfigure "$build_root/plain" >"$build_root/plain.setup.log" # libfuse is new
-  fi
-  targets=()
-  if $is_short; then
-    mapfile -t targets < <(for stage in "${stages[@]}"; do tools/test_plan.py "$build_root/plain" "$stage"; done)
-  fi
-  build plain "${targets[@]}"
-  if wanted sanitized; then
-    CC='ccache clang' configure sanitized -Doptimization=1 -Ddassert=true \
-      -Db_sanitize=address,undefined -Db_lundef=false -Dc_args='-gline-tables-only -fno-sanitize-recover=all'
-    mapfile -t targets < <(tools/test_plan.py "$build_root/sanitized" sanitized)
-    build sanitized "${targets[@]}" bench/page.c tests/sim/commit.h
-    tools/test_plan.py "$build_root/sanitized" warnings
-  fi
-  if wanted sim; then
-    configure dassert -Ddassert=true
-    build dassert tests/sim/leat-sim
-  fi
-  if wanted fuzz; then
-    say "building: fuzz"
-    tests/fuzz/run --build-only --jobs "$(nproc)" --build "$build_root/fuzz"
+  local name targets version
+  for name in plain sanitized dassert fuzz; do
+    targets=$(tools/test_plan.py --targets $name "${selection[@]}")
+    [ -n "$targets" ] || continue
+    read -ra targets <<<"$targets"
+    case $name in
+      plain) build plain "${targets[@]}" ;;
+      sanitized)
+        build sanitized "${targets[@]}" bench/page.c tests/sim/commit.h
+        [ -n "${only[*]}" ] || tools/test_plan.py --warnings sanitized "$build_root" ;;
+      dassert) configure dassert -Ddassert=true; build dassert "${targets[@]}" ;;
+      fuzz) say "building: fuzz"; tests/fuzz/run --build-only --jobs "$(nproc)" --build "$build_root/fuzz" ;;
+    esac
+  done
+  # All jobs that install Leat get the same packages, which a release then publishes.
+  if wanted interop && [[ -z ${LEAT_TEST_PACKAGES:-} &&
+    $(tools/test_run.py --list "${selection[@]}") =~ interop:\ (deploy|packages) ]]; then
+    say "building: packages"
+    version=$(sed -n "s/^  version: '\([0-9.]*\)',$/\1/p" meson.build) # none between releases
+    export LEAT_TEST_PACKAGES=$build_root/packages
+    tools/package.sh --out "$LEAT_TEST_PACKAGES" ${version:+--version "$version"}
   fi
 }
 
-if [ "${stages[*]}" = first ]; then
-  packages=--first-tests toolchains=()
-elif $is_short; then
-  packages=--tests toolchains=(go java java17 python rust mysql)
-else
-  packages=--all-tests toolchains=(go java java17 python rust mysql java21 java25 go1.23 python3.14 rust1.85)
-fi
 tools/deps.sh $packages
-[ "$mode" != --build ] || toolchains=()
-for language in "${toolchains[@]}"; do tools/toolchain.sh "$language" >/dev/null || [ $? -eq 77 ]; done
 mkdir -p "$build_root"
 trap 'jobs -p | xargs -r kill' EXIT
+configure plain -Dlto=$lto
+if [ $packages = --all-tests ] && ! grep -q faultdisk "$build_root/plain/build.ninja"; then
+  meson setup --reconfigure "$build_root/plain" >"$build_root/plain.setup.log" # libfuse is new
+fi
+if $is_sanitized; then
+  CC='ccache clang' configure sanitized -Doptimization=1 -Ddassert=true \
+    -Db_sanitize=address,undefined -Db_lundef=false -Dc_args='-gline-tables-only -fno-sanitize-recover=all'
+fi
+if $is_listing; then exec tools/test_run.py --list "${selection[@]}"; fi
 TIMEFORMAT='CPU: %0U s and %0S s in the kernel, building'
 time build_all
-[ "$mode" != --build ] || exit 0
-say "testing: ${stages[*]}"
-exec tools/test_ramdisk.sh tools/test_run.py "$build_root" "${stages[@]}" --mode="$mode" --built="$began" "${since[@]}"
+say "testing: ${groups[*]} ${only[*]}"
+exec tools/test_ramdisk.sh tools/test_run.py "${options[@]}" "${selection[@]}"

@@ -4,7 +4,7 @@ checked-in list, and what was run with a checked-in list of how much must have b
 
 A test without TAP output counts as one. A test that printed no result, printed fewer than its plan,
 ended by a signal or a timeout, or exited with an error counts as failed even if every line it did print
-is good. Each stage or gate in `must` must have run at least as much as the list of counts says.
+is good. Each group or gate in `must` must have run at least as much as the list of counts says.
 Whoever is not root lacks what says "needs root". A system other than Debian 12 lacks what says
 "needs Debian 12". "needs a toolchain" and "needs io_uring" are excused unless $CI is set.
 Nothing else is excused.
@@ -101,7 +101,7 @@ class Sum:
         if "gate" in result:
             self.take_gate(result)
         else:
-            self.take_test(result["stage"], result)
+            self.take_test(result["group"], result)
         return "FAILED" if len(self.failed) > failed else "skipped" if len(self.skips) > skipped else "ok"
 
 
@@ -156,13 +156,10 @@ def compare_counts(total, expected, must, lacking):
 
 
 def print_times(results):
-    for stage in dict.fromkeys(result["stage"] for result in results):
-        used = [(result["cpu"], "recorded" in result) for result in results if result["stage"] == stage]
-        earlier = sum(seconds for seconds, is_recorded in used if is_recorded)
-        print(f"CPU: {sum(seconds for seconds, _ in used):.0f} s, {stage}" +
-              (f" ({earlier:.0f} s of them in earlier runs)" if earlier else ""))
+    for group in dict.fromkeys(result["group"] for result in results):
+        print(f"CPU: {sum(result['cpu'] for result in results if result['group'] == group):.0f} s, {group}")
     for result in sorted(results, key=lambda result: -result["cpu"])[:SLOWEST_SHOWN]:
-        print("slowest: {cpu:.0f} s of CPU in {duration:.0f} s, {stage}: {name}".format(**result))
+        print("slowest: {cpu:.0f} s of CPU in {duration:.0f} s, {group}: {name}".format(**result))
 
 
 def report(total, skips_path, counts_path, must, note=""):

@@ -8,13 +8,10 @@ foreach name, suite : {'service': [], 'service_limit': [], 'gateway': [], 'gatew
     'kv': [], 'kv_backup': [], 'kv_features': [],
     'kv_clock': ['slow'], 'kv_failover': ['slow'], 'kv_history': ['slow'], 'kv_libraries': ['slow'],
     'kv_limits': ['slow'], 'kv_oracle': ['slow'], 'kv_sets': [], 'kv_forks': [], 'kv_retries': []}
-  foreach stage : slow_tests.contains('test_' + name + '.py') ? ['short', 'slow'] : ['short']
-    test('apps ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
-      depends: [apps_depends, leat_kv, example_counter] + {'kv_failover': [leat_sql], 'gateway_audit': [leat_sql, leat_kafka],
-        'service_limit': [leat_sql, leat_kafka]}.get(name, []),
-      env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 600, priority: 5,
-      suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : suite))
-  endforeach
+  test('apps ' + name, python, args: files('test_' + name + '.py'),
+    depends: [apps_depends, leat_kv, example_counter] + {'kv_failover': [leat_sql], 'gateway_audit': [leat_sql, leat_kafka],
+      'service_limit': [leat_sql, leat_kafka]}.get(name, []),
+    env: apps_env, protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'] + suite)
 endforeach
 test('apps kv_work', executable('kv_work', 'kv_work.c', dependencies: [base_dep, kv_core_dep],
   link_args: '-Wl,--wrap=memcmp'), suite: 'apps')
@@ -37,19 +34,13 @@ subdir('grpc')
 
 service_adder = executable('service_adder', 'adder.c', dependencies: service_dep)
 foreach name : ['guard', 'cli', 'backup', 'frames', 'channels']
-  foreach stage : slow_tests.contains('test_service_' + name + '.py') ? ['short', 'slow'] : ['short']
-    test('apps service_' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),
-      depends: [kafka_depends, service_adder, service_echo, libleat.get_shared_lib()], env: apps_env + {'LEAT_TEST_STAGE': stage},
-      protocol: 'tap', timeout: 600, priority: 5,
-      suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
-  endforeach
+  test('apps service_' + name, python, args: files('test_service_' + name + '.py'),
+    depends: [kafka_depends, service_adder, service_echo, libleat.get_shared_lib()], env: apps_env,
+    protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])
 endforeach
 
-foreach stage : ['short', 'slow']
-  test('apps standby' + (stage == 'slow' ? ', slow' : ''), python, args: files('test_standby.py'),
-    depends: [kafka_depends, tally_depends], env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 900,
-    priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
-endforeach
+test('apps standby', python, args: files('test_standby.py'), depends: [kafka_depends, tally_depends], env: apps_env,
+  protocol: 'tap', timeout: 900, priority: 5, suite: ['apps', 'unsanitized'])
 test('apps promotions', python, args: files('test_promotions.py'), env: apps_env, protocol: 'tap', timeout: 900,
   depends: [kafka_depends, tally_depends, leat_grpc, leat_kv, leat_sql], priority: 5, suite: ['apps', 'unsanitized', 'slow'])
 

@@ -57,7 +57,7 @@ def summary(folder, counts, logs, must=("plain",), skips="", user=0, debian="12"
     """Returns its exit status and output."""
     total = test_summary.Sum()
     for row in sum(logs.values(), []):
-        total.take({"stage": "plain", "name": "gate", "cpu": 1, "duration": 1, **row})
+        total.take({"group": "plain", "name": "gate", "cpu": 1, "duration": 1, **row})
     for name, text in (("skips", skips), ("counts", counts)):
         with open(os.path.join(folder, name), "w", encoding="utf-8") as file:
             file.write(text)

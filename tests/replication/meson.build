@@ -4,7 +4,7 @@ replication_harness = files('clients.c', 'disk.c', 'elections.c', 'harness.c', '
 
 property = executable('property', 'property.c', replication_harness,
   dependencies: replication_dep, override_options: ['optimization=2'])
-# tools/soak.sh runs twenty times as many, and fresh ones
+# The soak runs twenty times as many, and fresh ones
 test('replication_property', property, protocol: 'tap', timeout: 180, priority: 1,
   args: ['--seeds', get_option('b_sanitize') == 'none' ? '4000' : '2000'], suite: ['replication', 'slow'])
 test('replication_property, first seeds', property, protocol: 'tap', timeout: 180, priority: 1,

@@ -78,9 +78,8 @@ test('sim calls', find_program('calls.sh'), args: [leat_sim, files('wraps.txt', 
 test('planted bugs match the source', python, args: files('test_bug_list.py'), protocol: 'tap',
   suite: ['sim', 'unsanitized'])
 
-# The short run has fixed seeds. tools/test.sh --all adds fresh ones, through tools/gates.py.
 sim_args = ['--jobs', '2']
-# The short stage runs the first seeds of each range. The suite "long" has the runs that the stage "sim" repeats.
+# `check` runs the first seeds of each range. The suite "long" has the runs that the gates of `engine` repeat.
 foreach name, run : {'seeds': [8, 56, []], 'beyond the atlas': [2, 8, ['--profile', 'beyond']],
     'transactions': [3, 9, ['--profile', 'transactions']], 'encryption': [2, 8, ['--profile', 'encryption']],
     'tiering': [2, 2, ['--profile', 'tiering', '--scene', 'moves-install']],
@@ -182,11 +181,8 @@ foreach name, args : {'changes': ['--profile', 'transactions'], 'forced recoveri
     suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
 endforeach
 foreach name : ['links', 'timers']
-  foreach stage : ['short', 'slow']
-    test('sim ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
-      depends: leat_sim, env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 300,
-      suite: ['sim', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
-  endforeach
+  test('sim ' + name, python, args: files('test_' + name + '.py'), depends: leat_sim, env: apps_env, protocol: 'tap',
+    timeout: 300, suite: ['sim', 'unsanitized'])
 endforeach
 test('sim sick nodes', python, args: files('test_sick.py'), depends: leat_sim, env: system_env, protocol: 'tap',
   timeout: 300, suite: ['sim', 'unsanitized'])

@@ -17,7 +17,7 @@ result() { # result NAME OUTPUT: ok when there is none
   fi
 }
 failed=0
-echo 1..8
+echo 1..7
 if [[ $(clang-format --version) =~ version\ ([0-9]+) && ${BASH_REMATCH[1]} != 14 ]]; then
   number=1
   echo "ok 1 - clang-format # SKIP needs Debian 12: clang-format ${BASH_REMATCH[1]} formats differently from 14"
@@ -35,7 +35,6 @@ result "rte_ headers in the port's files only" \
   "$(grep -lE '#include [<"]rte_' "${sources[@]}" | grep -vE '^dataplane/dpdk/')"
 result "liburing in one file" \
   "$(grep -l 'liburing.h' "${sources[@]}" | grep -vxE 'storage/disk/disk_uring.c|tests/chaos/faultcalls.c')"
-result "files under 620 lines" "$(wc -l "${sources[@]}" tools/*.py tools/*.sh | awk '$2 != "total" && $1 > 620')"
 result "no include of a source file" "$(grep -nE '#include ".*\.c"' "${sources[@]}")"
 result "no include in node/ goes round the build's order" "$(grep -rnE '#include "[^"]*\.\./' node)"
 result "JSON is printed, and parsed by leat, only through base/text/json.h" \

@@ -20,13 +20,11 @@ topic_programs = [executable('topics', 'programs/topics.c', dependencies: [clien
 python = find_program('/usr/bin/python3') # it has Debian's modules
 # meson would have malloc write to all that it gives, and thousands of nodes are started: the tests without nodes do that
 system_env = environment({'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'})
-# A file's tests are in the short run unless slow() marks them. Nodes sleep when idle (cluster.py), so most files
-# run side by side. Alone: what polls (af_xdp's queues do in the kernel). Quiet: what measures.
-slow_tests = run_command('grep', '-rlE', '\\bslow\\(', '--include=test_*.py', '..', check: true).stdout()
-# In write_path, a round rightly waits for its segment once other jobs starve the file system's commit thread.
-alone = {'short': ['demo', 'namespaces', 'spinning', 'write_path'],
-  'slow': ['demo', 'hostile', 'failure', 'namespaces', 'spinning', 'write_path']}
-more_suites = {'write_path': ['quiet']} # a client that lacks CPU does not saturate its log
+# Nodes sleep when idle (cluster.py), so most files run side by side. Alone: what polls (af_xdp's queues do in the
+# kernel). In write_path, a round rightly waits for its segment once other jobs starve the file system's commit thread.
+alone = ['demo', 'namespaces', 'spinning', 'write_path']
+more_suites = {'hostile': ['alone'], 'failure': ['alone'], 'bank': ['slow'], 'joins_and_repairs': ['slow'],
+  'write_path': ['quiet']} # a client that lacks CPU does not saturate its log
 # Most nodes block when idle. These files cover the strategies that poll.
 idle_of = {'failure': 'yield', 'packets': 'sleep', 'clock': 'sleep'}
 system_depends = [leatd, leat, leat_keeper, logbench, ledger, abuse, hostile, sequencer, tails, event_loop, libleat.get_shared_lib(),
@@ -57,22 +55,14 @@ foreach name, bound : {'bookmarks': 900, 'caches': 400, 'client_nodes': 600, 'ti
     'encryption': 600, 'cert': 240, 'txn': 400, 'txn_links': 300, 'bad_links': 400, 'backup_txn': 400, 'backup_cut': 400, 'bank': 600,
     'membership': 600, 'placement': 600, 'recover': 400, 'backup': 400, 'setup': 200, 'cards': 300, 'metrics': 400,
     'copies': 300, 'top': 300, 'async': 240, 'health': 400, 'space': 400, 'write_path': 300, 'topic_rows': 400, 'groups': 600, 'compaction': 900}
-  stages = slow_tests.contains('test_' + name + '.py') ? ['short', 'slow'] : ['short']
-  foreach stage : name in ['bank', 'joins_and_repairs'] ? ['slow'] : stages
-    test('system ' + name + (stage == 'slow' ? ', slow' : ''), python, args: script_of[name],
-      depends: system_depends, protocol: 'tap', timeout: bound, is_parallel: name not in alone[stage], priority: 5,
-      env: {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': stage,
-            'LEAT_TEST_IDLE': idle_of.get(name, 'block')},
-      suite: ['system', 'unsanitized'] + (stage == 'slow' ? ['slow'] + more_suites.get(name, []) : []))
-  endforeach
+  suites = more_suites.get(name, [])
+  test('system ' + name + ('slow' in suites ? ', slow' : ''), python, args: script_of[name], depends: system_depends,
+    env: {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_IDLE': idle_of.get(name, 'block')},
+    protocol: 'tap', timeout: bound, is_parallel: name not in alone, priority: 5, suite: ['system', 'unsanitized'] + suites)
 endforeach
 foreach name : ['follow', 'holds', 'promote', 'serve', 'verdict', 'watch']
-  foreach stage : ['short', 'slow']
-    test('system standby ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('standby/test_' + name + '.py'),
-      depends: system_depends, protocol: 'tap', timeout: 400, priority: 5,
-      env: {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': stage},
-      suite: ['system', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
-  endforeach
+  test('system standby ' + name, python, args: files('standby/test_' + name + '.py'), depends: system_depends,
+    env: system_env, protocol: 'tap', timeout: 400, priority: 5, suite: ['system', 'unsanitized'])
 endforeach
 test('system cost', python, args: script_of['cost'], depends: system_depends, protocol: 'tap', timeout: 200,
   env: {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_IDLE': 'yield'},

@@ -1,12 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach name, stages : {'grpc': ['short'], 'grpc_limits': ['short', 'slow'], 'grpc_clients': ['slow'],
-    'remote_caller': ['short', 'slow'], 'grpc_forks': ['short'], 'grpc_sessions': ['short', 'slow'],
-    'grpc_counts': ['slow']}
-  foreach stage : stages
-    test('apps ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
-      depends: tally_depends + [leat_grpc], env: apps_env + (stages.length() > 1 ? {'LEAT_TEST_STAGE': stage} : {}),
-      protocol: 'tap', timeout: 900, priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
-  endforeach
+foreach name : ['grpc', 'grpc_limits', 'grpc_clients', 'remote_caller', 'grpc_forks', 'grpc_sessions', 'grpc_counts']
+  is_slow = name in ['grpc_clients', 'grpc_counts']
+  test('apps ' + name + (is_slow ? ', slow' : ''), python, args: files('test_' + name + '.py'),
+    depends: tally_depends + [leat_grpc], env: apps_env, protocol: 'tap', timeout: 900, priority: 5,
+    suite: ['apps', 'unsanitized'] + (is_slow ? ['slow'] : []))
 endforeach
 if get_option('b_sanitize') != 'none'
   sanitized_env = {'LEAT_GATEWAYS': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}

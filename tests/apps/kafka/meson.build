@@ -41,9 +41,6 @@ lag_survey = executable('lag_survey', 'lag_survey.c', include_directories: inc_l
 foreach name, programs : {'cut': kafka_depends, 'deleted': kafka_depends,
     'rules': kafka_depends, 'settings': kafka_depends,
     'lag': [kafka_depends, lag_survey, leat_keeper, leat_grpc, leat_kv, leat_sql]}
-  foreach stage : ['short', 'slow']
-    test('apps kafka ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
-      depends: programs, env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 1800, priority: 5,
-      suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
-  endforeach
+  test('apps kafka ' + name, python, args: files('test_' + name + '.py'), depends: programs, env: apps_env,
+    protocol: 'tap', timeout: 1800, priority: 5, suite: ['apps', 'unsanitized'])
 endforeach

@@ -6,11 +6,9 @@ traders = executable('traders', 'traders.c', dependencies: service_dep)
 tally_depends = [leatd, leat, libservice, libjni, tally, service_echo, faultcalls]
 foreach name : ['budgets', 'callers', 'containment', 'debugger', 'failover', 'faults', 'figures', 'history', 'loss',
                 'machine', 'sessions', 'snapshots']
-  foreach stage : name == 'loss' ? ['slow'] : ['short', 'slow']
-    test('service ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),
-      depends: tally_depends, env: apps_env + (name == 'loss' ? {} : {'LEAT_TEST_STAGE': stage}), protocol: 'tap',
-      timeout: 600, priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
-  endforeach
+  test('service ' + name + (name == 'loss' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),
+    depends: tally_depends, env: apps_env, protocol: 'tap', timeout: 600, priority: 5,
+    suite: ['apps', 'unsanitized'] + (name == 'loss' ? ['slow'] : []))
   if get_option('b_sanitize') != 'none'
     test('sanitized service, ' + name, python, args: files('test_service_' + name + '.py'), depends: tally,
       env: {'LEAT_GATEWAYS': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}, protocol: 'tap', timeout: 600,
@@ -19,11 +17,8 @@ foreach name : ['budgets', 'callers', 'containment', 'debugger', 'failover', 'fa
 endforeach
 
 foreach name : ['direct', 'events', 'queries', 'unit']
-  foreach stage : slow_tests.contains('test_service_' + name + '.py') ? ['short', 'slow'] : ['short']
-    test('service ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),
-      depends: tally_depends, env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 600, priority: 5,
-      suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
-  endforeach
+  test('service ' + name, python, args: files('test_service_' + name + '.py'), depends: tally_depends, env: apps_env,
+    protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])
 endforeach
 
 timeouts = executable('timeouts', 'timeouts.c', dependencies: service_dep)
@@ -32,11 +27,9 @@ test('service timeouts', python, args: files('test_service_timeouts.py'), depend
 
 idle_remotes = executable('idle_remotes', 'idle_remotes.c', include_directories: inc_service_private,
   dependencies: service_dep)
-foreach stage : ['short', 'slow']
-  test('service remote' + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_remote.py'),
-    depends: tally_depends + [idle_remotes, leat_kafka, leat_kv, leat_sql], env: apps_env + {'LEAT_TEST_STAGE': stage},
-    protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
-endforeach
+test('service remote', python, args: files('test_service_remote.py'),
+  depends: tally_depends + [idle_remotes, leat_kafka, leat_kv, leat_sql], env: apps_env, protocol: 'tap', timeout: 600,
+  priority: 5, suite: ['apps', 'unsanitized'])
 
 remote_calls = executable('remote_calls', 'remote_calls.c', include_directories: inc_service_private,
   dependencies: service_dep, c_args: '-fno-lto')
@@ -61,8 +54,5 @@ test('service exchange', python, args: files('test_exchange.py'), depends: tally
 test('service exchange, remote', python, args: files('test_remote_exchange.py'), depends: tally_depends + [leat_grpc],
   env: apps_env, protocol: 'tap', timeout: 1200, is_parallel: false, suite: ['apps', 'unsanitized', 'slow'])
 
-foreach stage : ['short', 'slow']
-  test('service restores' + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_restores.py'),
-    depends: tally_depends + [leat_kafka], env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 600,
-    priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
-endforeach
+test('service restores', python, args: files('test_service_restores.py'), depends: tally_depends + [leat_kafka],
+  env: apps_env, protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])

@@ -4,11 +4,9 @@ foreach name, suite : {'sql': [], 'sql_formats': [], 'sql_restore': ['slow'], 's
                        'sql_schema': [], 'sql_alchemy': ['slow'], 'sql_wordpress': ['slow'],
                        'sql_faults': ['slow'], 'sql_tools': ['slow'], 'sql_mariadb': ['slow'], 'sql_trim': ['slow']}
   test('apps ' + name, python, args: files('test_' + name + '.py'), depends: [apps_depends, leat_sql],
-    env: apps_env + {'LEAT_TEST_STAGE': 'short'}, protocol: 'tap', timeout: 900, priority: 5,
+    env: apps_env, protocol: 'tap', timeout: 900, priority: 5,
     suite: ['apps', 'unsanitized'] + suite)
 endforeach
-test('apps sql, slow', python, args: files('test_sql.py'), depends: [apps_depends, leat_sql],
-  env: apps_env + {'LEAT_TEST_STAGE': 'slow'}, protocol: 'tap', timeout: 900, suite: ['apps', 'unsanitized', 'slow'])
 test('apps sql_django', python, args: files('test_sql_django.py'), depends: [apps_depends, leat_sql],
   env: apps_env, protocol: 'tap', timeout: 1800, priority: 5, suite: ['apps', 'unsanitized', 'slow'])
 test('apps sql_compare', python, args: files('compare.py'), depends: [apps_depends, leat_sql],
