@@ -55,13 +55,3 @@ endforeach
 service_dep = declare_dependency(include_directories: inc_service,
   link_with: service_objects,
   dependencies: [public_client_dep, service_libraries])
-
-# Java before 22 needs this library, and only a JDK has its header.
-libjni = []
-if add_languages('java', required: false, native: false) and dependency('jni', required: false).found()
-  libjni = shared_library('leat-jni', '../bindings/java/native/jni.c', dependencies: dependency('jni'),
-    include_directories: [inc_leat, inc_service], link_with: [libleat.get_shared_lib(), libservice],
-    version: '0.1.0', soversion: '0', install: true)
-else
-  message('found no JDK, so libleat-jni is not built: Java programs will need Java 22 or later')
-endif

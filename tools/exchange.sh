@@ -43,7 +43,10 @@ clean_up() {
   rm -rf "$work"
 }
 
-"$root/tools/deps.sh" --also=default-jdk-headless --also=kcat
+# shellcheck source=tools/env.sh
+. "$root/tools/env.sh"
+"$root/tools/deps.sh" --also=kcat
+jdk=$("$root/tools/toolchain.sh" java)/bin
 build=$(realpath -m "${LEAT_BUILD:-$root/build}")
 work=$(mktemp -d "${LEAT_DEMO_DIR:-/var/tmp}/leat-exchange-XXXXXX")
 leat=$build/tools/leat cluster=$work/cluster
@@ -52,12 +55,11 @@ trap 'exit 130' INT TERM HUP
 say 'building'
 if [ -z "${LEAT_BUILD:-}" ]; then
   [ -f "$build/build.ninja" ] || quietly meson setup "$build" "$root"
-  grep -q libleat-jni "$build/build.ninja" || quietly meson setup --reconfigure "$build" "$root" # the JDK is newer
-  quietly meson compile -C "$build" leatd leat:executable leat-kafka leat-keeper leat-service leat-jni
+  quietly meson compile -C "$build" leatd leat:executable leat-kafka leat-keeper leat-service
 fi
-quietly javac --release 17 -d "$work/classes" "$root"/bindings/java/src/main/java/{leat,java/lang/foreign}/*.java \
+quietly "$jdk/javac" -d "$work/classes" "$root"/bindings/java/src/main/java/leat/*.java \
   "$root"/bindings/java/examples/{Exchange,Trader}.java
-java=(env "LD_LIBRARY_PATH=$build/client:$build/service" java --enable-native-access=ALL-UNNAMED -cp "$work/classes")
+java=(env "LD_LIBRARY_PATH=$build/client:$build/service" "$jdk/java" --enable-native-access=ALL-UNNAMED -cp "$work/classes")
 
 quietly "$leat" cluster up --dir "$cluster" --net udp --kafka --kafka-port 0
 LEAT_SOCKET=$(node 1 socket)

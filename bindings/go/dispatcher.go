@@ -3,30 +3,7 @@
 package leat
 
 /*
-#cgo LDFLAGS: -ldl
 #include "libleat.h"
-#include <dlfcn.h>
-
-// libleat-service 0.5 lacks these, so they are looked up.
-static __typeof__(leat_caller_add) *add_function;
-static __typeof__(leat_caller_poll_sessions) *poll_function;
-
-static int find_sessions(void)
-{
-    add_function = dlsym(NULL, "leat_caller_add");
-    poll_function = dlsym(NULL, "leat_caller_poll_sessions");
-    return add_function && poll_function;
-}
-
-static int64_t add_session(struct leat_caller *caller, const struct leat_session_options *options)
-{
-    return add_function(caller, options, NULL);
-}
-
-static int poll_sessions(struct leat_caller *caller, struct leat_session_reply *replies, unsigned max, uint64_t timeout_ns)
-{
-    return poll_function(caller, replies, max, timeout_ns);
-}
 
 static int64_t offer(struct leat_caller *caller, int64_t handle, uint32_t flags, char *data, size_t length, uint64_t deadline_ns)
 {
@@ -42,16 +19,12 @@ import (
 	"context"
 	"strings"
 	"sync"
-	"time"
 )
 
 const (
-	callerPoll     = 50 * time.Millisecond // with libleat-service 0.5, whose poll cannot be woken
-	callerLongPoll = 1 << 62
-	callerReplies  = 256
+	callerTimeout = 1 << 62 // a close wakes the poll
+	callerReplies = 256
 )
-
-var hasSessions = sync.OnceValue(func() bool { return C.find_sessions() != 0 })
 
 // A dispatcher is a native caller, and the goroutine that takes its replies.
 type dispatcher struct {
@@ -76,8 +49,6 @@ func openDispatcher(ctx context.Context, socket string, gateways Gateways, name 
 		sessions: map[C.int64_t]*Session{}}
 	if flags&C.LEAT_CALLER_SESSIONS == 0 {
 		d.only = &Caller{dispatcher: d, turn: make(chan struct{}, 1)}
-	} else if !hasSessions() {
-		return nil, &Error{Code: C.LEAT_EVERSION, text: "Sessions need libleat-service 0.6 or later: upgrade libleat0"}
 	}
 	opened := make(chan error, 1)
 	go func() {
@@ -113,18 +84,20 @@ func (d *dispatcher) refuse(err error) {
 	d.end = cmp.Or(d.end, err)
 }
 
-// control needs the mutex, except on the goroutine. It reports whether the library has accepted the request.
-func (d *dispatcher) control(handle C.int64_t, flag C.uint32_t) bool {
-	return d.raw != nil && C.offer(d.raw, handle, flag, nil, 0, 0) == 0
+// control needs the mutex, except on the goroutine.
+func (d *dispatcher) control(handle C.int64_t, flag C.uint32_t) {
+	if d.raw != nil {
+		C.offer(d.raw, handle, flag, nil, 0, 0)
+	}
 }
 
 // add needs the mutex. It returns as leat_caller_add.
 func (d *dispatcher) add(options SessionOptions) C.int64_t {
 	var texts cStrings
 	defer texts.free()
-	return C.add_session(d.raw, &C.struct_leat_session_options{size: C.sizeof_struct_leat_session_options,
+	return C.leat_caller_add(d.raw, &C.struct_leat_session_options{size: C.sizeof_struct_leat_session_options,
 		label: texts.add(options.Label), session_timeout_ns: C.uint64_t(options.SessionTimeout),
-		user: texts.add(options.User), password: texts.add(string(options.Password))})
+		user: texts.add(options.User), password: texts.add(string(options.Password))}, nil)
 }
 
 func (d *dispatcher) offer(c *Caller, flags C.uint32_t, command []byte, deadline C.uint64_t) (*Call, error) {
@@ -195,20 +168,16 @@ func (d *dispatcher) open(socket string, gateways Gateways, name string, flags C
 
 func (d *dispatcher) run() {
 	defer d.release()
-	timeout := C.uint64_t(callerPoll)
-	if d.control(0, C.LEAT_REQUEST_WAKE) {
-		timeout = callerLongPoll
-	}
 	if d.only != nil {
 		for replies := make([]C.struct_leat_reply, callerReplies); d.hasWork(); {
-			for i := range d.check(C.leat_caller_poll(d.raw, &replies[0], callerReplies, timeout), &replies[0]) {
+			for i := range d.check(C.leat_caller_poll(d.raw, &replies[0], callerReplies, callerTimeout), &replies[0]) {
 				d.deliver(0, &replies[i])
 			}
 		}
 		return
 	}
 	for replies := make([]C.struct_leat_session_reply, callerReplies); d.hasWork(); {
-		for i := range d.check(C.poll_sessions(d.raw, &replies[0], callerReplies, timeout), &replies[0].base) {
+		for i := range d.check(C.leat_caller_poll_sessions(d.raw, &replies[0], callerReplies, callerTimeout), &replies[0].base) {
 			d.deliver(replies[i].handle, &replies[i].base)
 		}
 	}

@@ -1,3 +1,3 @@
 module leat.local/leat
 
-go 1.23
+go 1.27

@@ -10,7 +10,7 @@
 #include <leat/server.h>
 #else
 #error                                                                                             \
-    "leat needs libleat 0.6 or later. Install Leat's Debian package libleat-dev, or run `sudo meson install -C build` in Leat's source. For another prefix, set CGO_CFLAGS and CGO_LDFLAGS."
+    "leat needs libleat 0.6 or later. Install Leat's Debian package libleat-dev, or run `sudo ninja -C build install` in Leat's source. For another prefix, set CGO_CFLAGS and CGO_LDFLAGS."
 #endif
 
 #include <poll.h>

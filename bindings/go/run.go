@@ -15,7 +15,6 @@ type commandRun struct {
 	hasReply bool
 }
 
-// runCallers are zeros at first, which the library of release 0.5 leaves as they are.
 type runCallers [C.LEAT_RUN_COMMANDS]C.struct_leat_run_caller
 
 func newCommandRun() commandRun {

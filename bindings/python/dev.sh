@@ -23,9 +23,9 @@ step_service() { PYTHONPATH=$LEAT_OUT "$python" -S -X dev tests/test_hooks.py; }
 
 # example DIR FILE REQUIREMENT
 example() {
-  "$1/venv/bin/pip" install --quiet "$3" mypy==2.5.0 # Debian's mypy cannot read a newer Python's packages
+  "$1/venv/bin/pip" install --quiet "$3"
   cp "$2" "$1/example.py"
-  (cd "$1" && venv/bin/mypy --strict example.py)
+  (cd "$1" && mypy --python-executable venv/bin/python --strict example.py)
   launcher "$1/example" "$1/venv/bin/python" "$1/example.py"
 }
 

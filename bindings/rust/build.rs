@@ -18,7 +18,7 @@ fn link(library: &str) {
     else {
         println!(
             "cargo::error=leat needs pkg-config, and libleat 0.6 or later. Install Leat's Debian package libleat-dev, \
-             or run `sudo meson install -C build` in Leat's source. For another prefix, set PKG_CONFIG_PATH."
+             or run `sudo ninja -C build install` in Leat's source. For another prefix, set PKG_CONFIG_PATH."
         );
         return;
     };

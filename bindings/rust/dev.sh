@@ -6,7 +6,7 @@ export CARGO_TARGET_DIR=$LEAT_SCRATCH CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBU
 
 step_build() {
   cargo build --release --examples
-  cp "$LEAT_SCRATCH"/release/examples/{bank,driver,tally} "$LEAT_OUT"
+  find "$LEAT_SCRATCH/release/examples" -type f -executable -not -name '*-*' -exec cp {} "$LEAT_OUT" \;
   cargo build --tests --message-format json-render-diagnostics |
     sed -n 's/.*"executable":"\([^"]*\)".*/\1/p' | xargs -d '\n' install -Dt "$LEAT_OUT/tests"
 }

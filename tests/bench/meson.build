@@ -32,7 +32,7 @@ test('bench pairs', python, args: files('test_pairs.py'),
 test('bench standby', python, args: [files('test_standby.py'), meson.project_build_root()],
   depends: [logbench, leatd, leat], env: system_env, protocol: 'tap', timeout: 600, suite: ['system', 'unsanitized', 'slow'])
 test('bench paired', python, args: [files('test_paired.py'), meson.project_build_root()],
-  depends: [logbench, leatd, leat, libleat.get_shared_lib(), libservice, libjni, leat_grpc], env: system_env,
+  depends: [logbench, leatd, leat, libleat.get_shared_lib(), libservice, leat_grpc], env: system_env,
   protocol: 'tap', timeout: 900, is_parallel: false, suite: ['system', 'unsanitized', 'slow', 'quiet'])
 # a budget is of one compiler and one way of building
 if get_option('optimization') == '2' and get_option('b_sanitize') == 'none' and meson.get_compiler('c').get_id() == 'gcc'

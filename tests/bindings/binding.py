@@ -18,9 +18,6 @@ from cluster import BUILD, CALM, PATIENCE, check, library, wait_for, watched  # 
 
 SOURCE = Path(os.environ.get("LEAT_SOURCE", ROOT))  # the checkout of that build
 LANGUAGES = sorted(path.parent.name for path in ROOT.glob("bindings/*/dev.sh"))
-RUNTIMES = ("java17", "java21", "java25")  # like languages, whose programs use one packaged jar
-# Also like languages: the oldest version that a binding supports. python3 is Debian's, which runs the tests.
-COMPILERS = {"go1.23": "go", "python3": "python", "rust1.85": "rust"}
 # Most of a node's work for a short scenario is to clear the arenas, and to send heartbeats.
 SMALL = {"segment": "2MiB", "arena": "4MiB", "window": "1MiB", "scrub": 0, "election": "[1s, 2s], heartbeat: 200ms"}
 # The JVM's optimising compiler costs more than it saves, and its scratch memory would look like a leak.
@@ -29,18 +26,13 @@ BRIEF = {"JDK_JAVA_OPTIONS": "-XX:TieredStopAtLevel=1", "MALLOC_ARENA_MAX": "1"}
 TOOLS = {"python": ("cc", "flake8"), "go": ("gcc", "go"), "java": ("javac",), "rust": ("cc",)}
 
 
-def service_folder(root):
-    """Of a checkout or a build. Up to 0.4, libleat-service was a part of apps/."""
-    return root / ("service" if (root / "service").exists() else "apps/service" if root == SOURCE else "apps")
-
-
 @functools.cache
 def library_environment():
     """As if the build's libleat were installed in a prefix of its own."""
     libraries, include = Path(BUILD).resolve() / "client", SOURCE / "include"
     text = (f"includedir={include}\nlibdir={libraries}\nName: leat\nDescription: libleat\nVersion: 0.6.0\n"
             "Cflags: -I${includedir}\nLibs: -L${libdir} -lleat\n")
-    service, headers = service_folder(libraries.parent), service_folder(SOURCE) / "include"
+    service, headers = libraries.parent / "service", SOURCE / "service/include"
     files = {"leat.pc": text, "leat-service.pc": (
         f"includedir={headers}\nlibdir={service}\nName: leat-service\nDescription: libleat-service\nVersion: 0.6.0\n"
         "Requires: leat\nCflags: -I${includedir}\nLibs: -L${libdir} -lleat-service\n")}
@@ -60,21 +52,17 @@ def run(*command, cwd=None, seconds=600, **variables):
 @functools.cache
 def toolchain(language):
     """The variables that select its compiler. It skips the test if none can be installed."""
-    if language == "python3":
+    if language == "python":
         return {"LEAT_PYTHON": sys.executable}
     found = subprocess.run([ROOT / "tools/toolchain.sh", language], capture_output=True, text=True, check=False)
     if found.returncode == 77:
         raise tap.Skip(found.stderr.splitlines()[-1])
     check(prefix := found.stdout.strip(), f"tools/toolchain.sh {language} failed: {found.stderr}")
-    if language.startswith("python"):
-        return {"LEAT_PYTHON": f"{prefix}/bin/{'python3.15' if language == 'python' else language}"}
     return {"PATH": f"{prefix}/bin:{os.environ['PATH']}", "LEAT_TOOLCHAIN": prefix}
 
 
 def dev(language, *step, out=None, **variables):
-    if language in RUNTIMES:
-        return dev("java", *step, out=out, LEAT_RUNTIME=toolchain(language)["LEAT_TOOLCHAIN"], **variables)
-    folder = SOURCE / "bindings" / COMPILERS.get(language, language)
+    folder = SOURCE / "bindings" / language
     with tempfile.TemporaryDirectory() as scratch:
         return run(folder / "dev.sh", *step, cwd=folder, LEAT_OUT=str(out or built(language)), LEAT_SCRATCH=scratch,
                    **toolchain(language), **variables)
@@ -83,18 +71,13 @@ def dev(language, *step, out=None, **variables):
 @functools.cache
 def built(language):
     """The folder of its programs. Its name stands for all their inputs."""
-    if language in RUNTIMES:
-        jar = cached("java-jar", [built("java").name], lambda out: dev("java", "jar", out=out))
-        return cached(f"binding-{language}", [jar.name, installed("javac", path=toolchain(language)["PATH"])],
-                      lambda out: dev(language, "programs", out=out, LEAT_JAR=str(jar / "leat.jar")))
-    name = COMPILERS.get(language, language)
-    inputs = [SOURCE / "bindings" / name, SOURCE / "bindings/common.sh",
-              installed(*TOOLS[name], path=toolchain(language).get("PATH"))]
-    inputs += [SOURCE / "client/libleat.map"] * (name != "java")
-    inputs += [SOURCE / "include", service_folder(SOURCE) / "include"] * (name in ("go", "python"))
-    if name == "python":
-        inputs.append(installed(toolchain(language)["LEAT_PYTHON"]))
-    if name == "rust":  # rustup replaces the compiler behind this program
+    inputs = [SOURCE / "bindings" / language, SOURCE / "bindings/common.sh",
+              installed(*TOOLS[language], path=toolchain(language).get("PATH"))]
+    inputs += [SOURCE / "client/libleat.map"] * (language != "java")
+    inputs += [SOURCE / "include", SOURCE / "service/include"] * (language in ("go", "python"))
+    if language == "python":
+        inputs.append(installed(sys.executable))
+    if language == "rust":  # rustup replaces the compiler behind this program
         inputs.append(run("rustc", "--version", **toolchain(language)))
     return cached(f"binding-{language}", inputs, lambda out: dev(language, "build", out=out))
 
@@ -104,7 +87,6 @@ def lack(language):
     """Why its tests are skipped, or None."""
     try:
         toolchain(language)
-        toolchain(language.rstrip("0123456789."))
     except tap.Skip as skip:
         return str(skip)
 

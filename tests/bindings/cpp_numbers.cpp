@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A service whose snapshot has known numbers. test_cpp.py compiles it with today's header and with
- * that of 0.5.0. Usage: cpp_numbers SERVICE C|en|de LAYOUT write|read.
+ * A service whose snapshot has known numbers. With UNMARKED, it stores them as release 0.5.0 did:
+ * in the global locale, and without a mark. Usage: cpp_numbers SERVICE C|en|de LAYOUT write|read.
  *
  * A writer makes one call, prints "ready", and serves until SIGTERM. A reader prints what it has
  * made of the newest snapshot: "right", "wrong" or "refused".
@@ -9,9 +9,17 @@
 #include <csignal>
 #include <iomanip>
 #include <iostream>
-#include <leat/leat.hpp>
+#include <leat/server.h>
 #include <sstream>
 #include <thread>
+
+#ifdef UNMARKED
+#define LEAT_SERVER_MARKS_SNAPSHOTS 0u
+#define CHOOSE_LOCALE(file)         (file).imbue(std::locale())
+#else
+#define CHOOSE_LOCALE(file) (void)(file)
+#endif
+#include <leat/leat.hpp>
 
 /* As in en_US or de_DE, which need not be installed. */
 class Grouping : public std::numpunct<char>
@@ -54,6 +62,7 @@ struct Numbers : leat::Service {
     }
     void snapshot(std::ostream &file) const override
     {
+        CHOOSE_LOCALE(file);
         std::ostringstream own;
         own << 123456 << ' ' << 1.5;
         if (layout == "integer")
@@ -70,6 +79,7 @@ struct Numbers : leat::Service {
     }
     void restore(std::istream &file) override
     {
+        CHOOSE_LOCALE(file);
         if (layout == "integer")
             is_right = reads(file, 123456);
         else if (layout == "fraction")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-binding_depends = [leatd, leat, libleat.get_shared_lib(), libservice, libjni]
+binding_depends = [leatd, leat, libleat.get_shared_lib(), libservice]
 foreach language : ['go', 'java', 'python', 'rust']
   test('bindings ' + language, python, args: [files('test_binding.py'), language, 'short'], depends: binding_depends,
     env: system_env, protocol: 'tap', timeout: 400, priority: 6, suite: ['system', 'unsanitized'])
@@ -7,29 +7,13 @@ foreach language : ['go', 'java', 'python', 'rust']
     test('bindings ' + language + ', ' + part, python, args: [files('test_binding.py'), language, part],
       depends: binding_depends, env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
   endforeach
+endforeach
+foreach language : ['c', 'go', 'java', 'python', 'rust']
   foreach library : ['kept', 'upgraded']
     test('bindings ' + language + ', ' + library, python, args: [files('test_released.py'), language, library],
-      depends: binding_depends, env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
+      depends: binding_depends + [leat_keeper, leat_grpc], env: system_env, protocol: 'tap', timeout: 900,
+      suite: ['system', 'unsanitized', 'slow'])
   endforeach
-endforeach
-foreach language : ['c', 'go', 'java', 'java17', 'python', 'rust']
-  foreach release : ['03b9be44', '7fbebc4c', '19685c2d']
-    foreach library : language == 'java17' ? ['kept'] : ['kept', 'upgraded']
-      test('bindings ' + language + ', services of ' + release + ' ' + library, python,
-        args: [files('test_released_services.py'), language, release, library], depends: binding_depends,
-        env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
-    endforeach
-  endforeach
-endforeach
-foreach runtime : ['java17', 'java21', 'java25']
-  foreach part : ['short', 'slow']
-    test('bindings ' + runtime + ', ' + part, python, args: [files('test_binding.py'), runtime, part],
-      depends: binding_depends, env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
-  endforeach
-endforeach
-foreach compiler : ['go1.23', 'python3', 'rust1.85']
-  test('bindings ' + compiler, python, args: [files('test_binding.py'), compiler, 'short'], depends: binding_depends,
-    env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
 endforeach
 foreach stage : ['short', 'slow']
   test('bindings c++' + (stage == 'slow' ? ', slow' : ''), python, args: files('test_cpp.py'), depends: binding_depends,
@@ -38,5 +22,3 @@ foreach stage : ['short', 'slow']
 endforeach
 test('bindings together', python, args: files('test_together.py'), depends: binding_depends,
   env: system_env, protocol: 'tap', timeout: 400, suite: ['system', 'unsanitized'])
-test('bindings python, versions', python, args: files('test_python_versions.py'), depends: binding_depends,
-  env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])

@@ -2,7 +2,6 @@
 """Scenarios of test_services.py for the bindings only: runs of commands (BD15), and direct replies."""
 import ctypes
 import itertools
-import shutil
 import sys
 from collections.abc import Sequence
 from ctypes import byref, c_char_p, c_int32, c_size_t, c_uint32, c_uint64, c_void_p
@@ -77,20 +76,14 @@ class Burst:
 
 
 def counting_library() -> Path:
-    """The folder of server_calls.c. That loads the real library by its file's full name.
-
-    It also has a copy of libleat-jni. Some compilers give that a DT_RPATH, which the loader searches before
-    LD_LIBRARY_PATH, so it loads the libleat-service of its own folder."""
+    """The folder of server_calls.c. That loads the real library by its file's full name."""
     source, real = Path(__file__).with_name("server_calls.c"), LIBRARY.resolve().name
-    jni = list(LIBRARY.parent.glob("libleat-jni.so.0"))  # only a build with a JDK has it
 
     def make(out: Path) -> None:
         run("cc", "-shared", "-xc", "/dev/null", f"-Wl,-soname,{real}", "-o", out / "name.so")
         run("cc", "-shared", "-fPIC", "-D_GNU_SOURCE", *run("pkg-config", "--cflags", "leat-service").split(), source,
             "-Wl,--no-as-needed", out / "name.so", "-o", out / LIBRARY.name)
-        for file in jni:
-            shutil.copy(file, out)
-    return cached("server-calls", [source, real, *jni], make)
+    return cached("server-calls", [source, real], make)
 
 
 class Counted(Tally):

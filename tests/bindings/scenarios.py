@@ -12,7 +12,7 @@ from pathlib import Path
 
 import bookmarks
 import delivery
-from binding import (BRIEF, BUILD, PATIENCE, ROOT, RUNTIMES, SAMPLES, SMALL, Driver, Record, built, cached, check,
+from binding import (BRIEF, BUILD, PATIENCE, ROOT, SAMPLES, SMALL, Driver, Record, built, cached, check,
                      contents, dev, interface, library, library_environment, run, same, texts, wait_for)
 from crossings import CROSSINGS
 
@@ -416,7 +416,7 @@ def ten_million_records_leak_nothing(stage):
 
 
 def page_example_runs(stage, source, *url):
-    language = stage.language.rstrip("0123456789")
+    language = stage.language
     page = (ROOT / "docs/develop" / f"{language}.md").read_text(encoding="utf-8")
     with tempfile.TemporaryDirectory() as folder:
         example, target = Path(folder, "example.txt"), Path(folder, "installed")
@@ -457,15 +457,7 @@ def it_links_a_build_that_is_not_installed(stage):
 def a_build_without_libleat_says_how_to_install_it(stage):
     """Python and Java load it later, so their own tests check this."""
     said = dev(stage.language, "missing")
-    check("meson install" in said, f"the build said: {said}")
-
-
-def buffers_allocate_nothing(stage):
-    run(built(stage.language) / "junit", "leat.BufferIT", LEAT_SOCKET=stage.cluster.nodes[0].socket)
-
-
-def buffers_allocate_nothing_on_java_17(stage):
-    dev("java17", "buffers", LEAT_SOCKET=stage.cluster.nodes[0].socket)
+    check("ninja -C build install" in said, f"the build said: {said}")
 
 
 SHORT = [its_linters_pass, its_released_interface_is_kept,
@@ -486,10 +478,6 @@ SETTINGS = {nodes_that_poll_wake_it_too: {"idle": "yield", **SMALL}, **CROSSINGS
     (a_wrong_socket_is_named, ten_million_records_leak_nothing, the_example_runs_from_a_built_package,
      the_example_runs_from_a_git_url, a_build_without_libleat_says_how_to_install_it), {"count": 1}),
     bookmarks.a_restore_takes_bookmarks_back_to_the_fork: {"count": 1, "feature_level": 7}}
-OF_SOURCE = [its_linters_pass, its_released_interface_is_kept]  # one compiler is enough for these
-# The runtimes of Java leave these to "java".
-ONCE = [*OF_SOURCE, the_example_runs_from_a_git_url]
-OWN_SHORT = {"java": [buffers_allocate_nothing_on_java_17], **dict.fromkeys(RUNTIMES, [buffers_allocate_nothing])}
 # Slow scenarios of one language.
 OWN = {"go": [its_own_tests_have_no_data_race, a_build_without_libleat_says_how_to_install_it],
        "rust": [a_build_without_libleat_says_how_to_install_it, it_links_a_build_that_is_not_installed]}

@@ -8,7 +8,7 @@ import os
 import sys
 
 import scenarios
-from binding import COMPILERS, RUNTIMES, SMALL, built, lack, running_cluster, tap
+from binding import SMALL, built, lack, running_cluster, tap
 from crossings import CROSSINGS
 from links import enter_namespace
 
@@ -17,11 +17,9 @@ def main():
     if len(sys.argv) < 3 or sys.argv[2] not in ("short", "slow", "crossed"):
         sys.exit(__doc__)
     language, part, *words = sys.argv[1:]
-    tests = {"short": scenarios.OWN_SHORT.get(language, []) + scenarios.SHORT, "crossed": CROSSINGS,
+    tests = {"short": scenarios.SHORT, "crossed": CROSSINGS,
              "slow": scenarios.SLOW + scenarios.OWN.get(language, [])}
     chosen = [test for test in tests[part] if not words or any(word in test.__name__ for word in words)]
-    chosen = [test for test in chosen if language not in RUNTIMES or test not in scenarios.ONCE]
-    chosen = [test for test in chosen if language not in COMPILERS or test not in scenarios.OF_SOURCE]
     if lacking := lack(language) or (part == "crossed" and os.geteuid() != 0 and "needs root"):
         return tap.run_tests(chosen, lacking=lacking)
     built(language)

@@ -14,17 +14,14 @@ from rig import BUILD, PATIENCE, Service, library_environment, main, nodes, run 
 from cluster import check, must_run, slow  # noqa: E402
 
 
-RELEASED = ROOT / "tests/compat/46ba8c5c/service"  # the headers of 0.5.0
-
-
 @functools.cache
-def program(source, headers=ROOT / "service/include"):
-    path = Path(BUILD, "tests/bindings", f"{Path(source).stem}-{headers.name}")
+def program(source, *macros):
+    path = Path(BUILD, "tests/bindings", "-".join([Path(source).stem, *macros]))
     compiler = ["ccache"] * bool(shutil.which("ccache")) + ["c++"]
     path.parent.mkdir(exist_ok=True)
     must_run(*compiler, "-std=c++17", "-Wall", "-Wextra", "-Wshadow", "-Wconversion", "-pedantic", "-Werror",
-             f"-I{ROOT}/include", f"-I{headers}", "-c", str(Path(__file__).parent / source),
-             "-o", f"{path}.o", timeout=300 * PATIENCE)
+             f"-I{ROOT}/include", f"-I{ROOT}/service/include", *(f"-D{macro}" for macro in macros),
+             "-c", str(Path(__file__).parent / source), "-o", f"{path}.o", timeout=300 * PATIENCE)
     must_run("c++", f"{path}.o", "-o", str(path), f"-L{BUILD}/client", f"-L{BUILD}/service", "-lleat-service", "-lleat",
              "-pthread", timeout=300 * PATIENCE)
     return str(path)
@@ -62,7 +59,7 @@ def it_appends_reads_serves_and_calls(cluster):
 
 def snapshots_do_not_follow_the_locale(cluster):
     service = Service(cluster)
-    new, old = program("cpp_numbers.cpp"), program("cpp_numbers.cpp", RELEASED)
+    new, old = program("cpp_numbers.cpp"), program("cpp_numbers.cpp", "UNMARKED")
 
     def numbers(path, locale, layout, action):
         return must_run(path, service.name, locale, layout, action, env=environment(service.node.socket),

@@ -13,7 +13,7 @@ from pathlib import Path
 import bookmarks
 import many_sessions
 import runs
-from binding import LANGUAGES, ROOT, RUNTIMES, built, check, dev, lack, library_environment, run
+from binding import LANGUAGES, ROOT, check, dev, lack, library_environment, run
 from binding import running_cluster, same, tap
 
 sys.path.insert(0, str(ROOT / "tests/apps/service"))
@@ -139,7 +139,7 @@ def failed_queries_are_logged_at_a_limited_rate(_, language):
     logged = subprocess.run([program(language)], input=lines, env=library_environment(), text=True, capture_output=True,
                             timeout=WAIT_MS / 1000, check=True).stderr
     same([logged.count(text) for text in ("a query of uid 7 failed", "no more are logged")], [10, 1], logged)
-    check({"java": "at Tally.query", "python": "in query"}.get(language.rstrip("0123456789"), "verb") in logged, logged)
+    check({"java": "at Tally.query", "python": "in query"}.get(language, "verb") in logged, logged)
 
 
 def queries_see_the_calls_and_fail_alone(cluster, language):
@@ -341,10 +341,7 @@ def the_scenarios_pass_with_an_installed_package(cluster, language):
 
 def its_own_tests_pass(cluster, language):
     Service(cluster, name="echo").do("create", "--segment", "4MiB")
-    if language.startswith("java"):
-        run(built(language) / "junit", "leat.ServiceIT", "ExchangeTest", LEAT_SOCKET=cluster.nodes[0].socket)
-    else:
-        dev(language, "service", LEAT_SOCKET=cluster.nodes[0].socket)
+    dev(language, "service", LEAT_SOCKET=cluster.nodes[0].socket)
 
 
 SOURCES = {"go": "internal/tally/main.go", "java": "src/test/java/Tally.java", "python": "tests/tally.py",
@@ -366,9 +363,8 @@ def main():
                      failed_queries_are_logged_at_a_limited_rate,
                      many_sessions.one_handle_carries_many_sessions, its_own_tests_pass] * (language != "c")
     short += [many_sessions.a_failed_append_ends_a_session_like_any_other_cause] * (language not in ("c", "rust"))
-    slow = short + SLOW[:-1] if language in RUNTIMES else SLOW  # their programs use the package already
     tests = [(test.__name__.replace("_", " "), lambda cluster, test=test: test(cluster, language))
-             for test in (short if part == "short" else slow)
+             for test in (short if part == "short" else SLOW)
              if not chosen or any(word in test.__name__ for word in chosen)]
     lacking = language != "c" and lack(language)
     if lacking or part == "slow":

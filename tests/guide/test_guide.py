@@ -9,7 +9,7 @@ is what it prints: `...` stands for anything, on a line or, alone, for lines. Al
 key of the configuration is explained in the example and in the man page.
 
 With arguments such as `operate/operations`, runs those pages of docs/ in the same way instead. Without
-$LEAT_BUILD, they use the installed programs and Python package."""
+$LEAT_BUILD, they use the installed programs and Python package. $LEAT_PAGES names another source for the pages."""
 import os
 import re
 import select
@@ -219,7 +219,7 @@ def explained_drops():
 
 
 def steps_of(name):
-    found = steps(Path(SOURCE, name).read_text(encoding="utf-8"))
+    found = steps(Path(os.environ.get("LEAT_PAGES", SOURCE), name).read_text(encoding="utf-8"))
     if name == "README.md":  # other tests run its other blocks
         return [step for step in found if step[1] in ("sh", "sh source") or FILE_BLOCK.fullmatch(step[1])]
     install = blocks(Path(SOURCE, "docs/start/install.md").read_text(encoding="utf-8"))

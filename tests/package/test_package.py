@@ -136,7 +136,7 @@ def cmake_example(prefix):
 
 
 def installed(prefix):
-    for name in ("bin/leat", "bin/leatd", "include/leat/leat.h", f"{LIBDIR}/libleat.a", f"{LIBDIR}/libleat-jni.so.0",
+    for name in ("bin/leat", "bin/leatd", "include/leat/leat.h", f"{LIBDIR}/libleat.a",
                  "share/bash-completion/completions/leat", "share/man/man1/leat.1", "share/man/man8/leatd.8",
                  "share/man/man5/leat.yaml.5", "share/man/man3/libleat.3", "share/doc/leat/leat.example.yaml",
                  "share/man/man1/leat-cluster.1", "share/doc/leat/examples/hello.c", "share/doc/leat/examples/bank.c",
@@ -182,21 +182,15 @@ def three_commands(prefix):
 
 
 def default_build(prefix):
-    """It does not look for cmocka, needs no JDK, and every program that it builds is installed."""
+    """It does not look for cmocka, and every program that it builds is installed."""
     files = sorted(map(Path, json.loads(Path(BUILD, "meson-info/intro-buildsystem_files.json").read_bytes())))
     cached("default-build", [*(file for file in files if "meson" in file.name), Path(__file__), identity("meson")],
            lambda _: check_default_build(os.path.join(os.path.dirname(prefix), "default-build")))
 
 
 def check_default_build(build):
-    path = Path(build + "-path")
-    path.mkdir()
-    for name in {name for folder in os.get_exec_path() if os.path.isdir(folder) for name in os.listdir(folder)}:
-        if not name.startswith("java") and (program := shutil.which(name)):
-            (path / name).symlink_to(program)
-    said = run("meson", "setup", build, SOURCE, env={**os.environ, "PATH": str(path)})
+    said = run("meson", "setup", build, SOURCE)
     check("cmocka" not in said, "a default build looks for cmocka")
-    check("libleat-jni is not built" in said, f"without a JDK: {said}")
     targets = json.loads(run("meson", "introspect", build, "--targets"))
     programs = {target["name"]: target["installed"] for target in targets
                 if target["type"] == "executable" and target["build_by_default"]}

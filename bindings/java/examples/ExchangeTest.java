@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertThrows;
-import static org.junit.Assert.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
 import leat.Harness;
 import leat.LeatException;
-import org.junit.After;
-import org.junit.Test;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
 
 /** Tests the matching engine without a cluster. The harness also checks its snapshot after each step. */
 public final class ExchangeTest {
@@ -18,7 +18,7 @@ public final class ExchangeTest {
     private final long ann = exchange.openSession("ann", 1000);
     private final long bob = exchange.openSession("bob", 1001);
 
-    @After
+    @AfterEach
     public void close() {
         exchange.close();
     }

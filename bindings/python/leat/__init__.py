@@ -4,7 +4,7 @@ try:
     from ._native import VERSION as LIBRARY_VERSION, Record
 except ImportError as error:
     raise ImportError(f"leat needs libleat 0.6 or later ({error}). Install Leat's Debian package libleat0, or run "
-                      "`sudo meson install -C build` in Leat's source. For another prefix, set LD_LIBRARY_PATH."
+                      "`sudo ninja -C build install` in Leat's source. For another prefix, set LD_LIBRARY_PATH."
                       ) from error
 
 from ._blocking import Client, EventReader, Log, Member, Pending, Reader, Topic, Transaction, attach, connect

@@ -23,8 +23,7 @@ from .errors import Closed, Error, Forked, OutcomeUnknown, Undelivered, error_of
 T = TypeVar("T")
 Link: TypeAlias = Literal["up", "down", "ended"]
 RETRY_SECONDS = 0.001
-_POLL_NS = 50_000_000  # with libleat-service 0.5, whose poll cannot be woken
-_LONG_POLL_NS = 2 ** 62
+_POLL_NS = 2 ** 62  # a close wakes the poll
 _REFUSALS = {_native.ETOOBIG: "", _native.EINVAL: "this caller is only for queries",
              _native.EVERSION: "a deadline needs the service's format 2: see 'leat service upgrade'"}
 
@@ -96,13 +95,13 @@ class Session:
             route.socket, name, label, flags, nanoseconds("timeout", timeout) or 1,
             nanoseconds("session_timeout", session_timeout) or 1, unsigned("in_flight_max", in_flight_max, 32),
             route.gateways, route.user, route.password, route.ca_file)
-        self.poll_ns = _LONG_POLL_NS if self.control(0, _native.REQUEST_WAKE) else _POLL_NS
         self.thread = threading.Thread(target=self.run, name="leat-caller", daemon=True)
         self.thread.start()
 
-    def control(self, handle: int, flag: int) -> bool:
-        """Under the lock. False: the library has refused it, or the caller has ended."""
-        return not self.end and _native.caller_offer(self.handle, handle, flag, b"", 0) == 0
+    def control(self, handle: int, flag: int) -> None:
+        """Under the lock."""
+        if not self.end:
+            _native.caller_offer(self.handle, handle, flag, b"", 0)
 
     def check_process(self) -> None:
         if os.getpid() != self.pid:
@@ -137,7 +136,7 @@ class Session:
     def run(self) -> None:
         try:
             while self.has_work():
-                for row in _native.caller_poll(self.handle, self.has_many, self.poll_ns):
+                for row in _native.caller_poll(self.handle, self.has_many, _POLL_NS):
                     self.deliver(*row)
         except Error as error:
             with self.changed:

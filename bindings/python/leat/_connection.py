@@ -33,7 +33,6 @@ Operation: TypeAlias = Generator[Wait, None, T]
 
 _LOOKS = _native.ADMIN_LOG_OPEN, _native.ADMIN_LOG_LIST, _native.ADMIN_TOPIC_LIST, _native.ADMIN_PLACEMENTS
 _PASSING = "LEAT_ENONODE", "LEAT_EQUOTA", "LEAT_EAGAIN", "LEAT_EDEADLINE", "LEAT_ECLOSED"
-_LAST_THREAD = "leat-exit"
 _connections: weakref.WeakSet[Connection] = weakref.WeakSet()
 
 
@@ -48,29 +47,10 @@ def _abandon_all() -> None:
         connection.abandon()
 
 
-def _abandon_after_threads() -> None:
-    while others := [thread for thread in threading.enumerate() if thread.is_alive() and not thread.daemon
-                     and thread.name != _LAST_THREAD and thread is not threading.main_thread()]:
-        others[0].join()
-    _abandon_all()
-
-
-def _end_worker() -> None:
-    """Python 3.11 runs a worker's finalizers before it waits for the threads. Python 3.13 runs them afterwards."""
-    main = threading.main_thread()
-    if threading.current_thread() is main and not main.is_alive():
-        _abandon_after_threads()
-    else:
-        threading.Thread(target=_abandon_after_threads, name=_LAST_THREAD, daemon=False).start()
-
-
 @cache
 def _watch_worker(_pid: int) -> None:
     """A forked worker of multiprocessing skips its parent's atexit functions."""
-    util = sys.modules["multiprocessing.util"]
-    start = util.Finalize(None, _end_worker, exitpriority=-sys.maxsize)
-    if util.is_exiting():
-        start()
+    sys.modules["multiprocessing.util"].Finalize(None, _abandon_all, exitpriority=-sys.maxsize)
 
 
 os.register_at_fork(after_in_child=_mark_forked)

@@ -46,7 +46,7 @@ def _depends_on_process(error: BaseException) -> bool:
 
 def _decode_again(decode: Callable[[Command, int], T], command: Command, version: int) -> Future[T]:
     """The recursion limit also counts the frames of the code that serves, which vary. A new thread's are fixed.
-    From Python 3.14 on, C code recurses until its stack ends, at a depth that differs between processes. So this
+    C code recurses until its stack ends, at a depth that differs between processes. So this
     thread has room for any nesting that the command can hold."""
     former = threading.stack_size(STACK_BYTES + STACK_BYTES_PER_BYTE * len(command.value))
     with ThreadPoolExecutor(1) as pool:

@@ -260,7 +260,7 @@ class Sessions(SessionsBase):
 
 def _listeners_here(on_event: Callable[[Event], object] | None,
                     on_connection: Callable[[Link], object] | None) -> Listeners:
-    soon = asyncio.get_running_loop().call_soon_threadsafe
+    soon: Callable[..., object] = asyncio.get_running_loop().call_soon_threadsafe
     on_event, on_connection = checked("on_event", on_event), checked("on_connection", on_connection)
     return Listeners(on_event and partial(soon, on_event), on_connection and partial(soon, on_connection))
 
@@ -350,7 +350,7 @@ class Client:
                      on_connection: Callable[[bool], object] | None = None) -> Server[S]:
         """The listeners run in this event loop."""
         self._connection.check()
-        soon = asyncio.get_running_loop().call_soon_threadsafe
+        soon: Callable[..., object] = asyncio.get_running_loop().call_soon_threadsafe
         on_role, on_connection = checked("on_role", on_role), checked("on_connection", on_connection)
         server = await asyncio.to_thread(lambda: Server(_server.Server(
             self._connection.socket, name, factory, self._connection.timeout, on_role and partial(soon, on_role),

@@ -50,8 +50,6 @@ NATIVE(log_end)
                    &call);
 }
 
-#define COMMIT_ORDERED 2u /* LEAT_COMMIT_ORDERED, which libleat 0.4 lacks and refuses */
-
 NATIVE(commit)
 {
     struct connection *connection;
@@ -66,14 +64,11 @@ NATIVE(commit)
         (member != Py_None && !(feed = child_of(member, KIND_FEED))))
         return NULL;
     size_t bytes = (size_t)PyByteArray_Size(records);
-    uint32_t flags = feed && is_ordered ? COMMIT_ORDERED : 0;
+    uint32_t flags = feed && is_ordered ? LEAT_COMMIT_ORDERED : 0;
     int rc = feed && bytes == 0
                  ? leat_feed_commit_start(feed->pointer, timeout_ns, &call)
                  : leat_bulk_commit_start(connection->client, PyByteArray_AsString(records), bytes,
                                           feed ? feed->pointer : NULL, flags, timeout_ns, &call);
-    if (rc == LEAT_EINVAL && flags != 0 && bytes > 0)
-        rc = leat_bulk_commit_start(connection->client, PyByteArray_AsString(records), bytes,
-                                    feed->pointer, 0, timeout_ns, &call);
     return started(owner, rc, &call);
 }
 

@@ -30,10 +30,7 @@ NATIVE(describe)
     return Py_BuildValue("ss", leat_error_name(error), leat_error_text(error));
 }
 
-#define CONSTANT(name)                                                                             \
-    {                                                                                              \
-#name, LEAT_##name                                                                         \
-    }
+#define CONSTANT(name) {#name, LEAT_##name}
 
 static const struct {
     const char *name;

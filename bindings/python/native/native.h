@@ -8,22 +8,8 @@
 #ifndef LEAT_PYTHON_NATIVE_H
 #define LEAT_PYTHON_NATIVE_H
 
-#define PY_SSIZE_T_CLEAN
-#define Py_LIMITED_API 0x030b0000
+#define Py_LIMITED_API 0x030f0000
 #include <Python.h>
-
-/* The headers of 3.12 and 3.13 omit the new reference, which 3.11 needs. */
-#undef Py_RETURN_NONE
-#define Py_RETURN_NONE return Py_NewRef(Py_None)
-
-/* From 3.13 on, the headers call the plain functions, which refuse a format with '#' in 3.11 and
- * 3.12. Every version has these symbols in its stable ABI. */
-#if PY_VERSION_HEX >= 0x030d0000
-int PyArg_ParseTuple(PyObject *, const char *, ...) __asm__("_PyArg_ParseTuple_SizeT");
-PyObject *Py_BuildValue(const char *, ...) __asm__("_Py_BuildValue_SizeT");
-PyObject *PyObject_CallMethod(PyObject *, const char *, const char *,
-                              ...) __asm__("_PyObject_CallMethod_SizeT");
-#endif
 
 #include <leat/admin.h>
 #include <leat/bulk.h>

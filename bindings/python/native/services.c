@@ -6,8 +6,6 @@
  */
 #include "native.h"
 
-#include <dlfcn.h>
-
 #define SERVER  "leat.server"
 #define CALLER  "leat.caller"
 #define REPLIES 256u
@@ -17,7 +15,7 @@ struct server {
     const char *data; /* of the last input */
     bool has_reply;   /* for the command at run.index */
     struct leat_server_run run;
-    struct leat_run_caller callers[LEAT_RUN_COMMANDS]; /* the library of release 0.5 leaves zeros */
+    struct leat_run_caller callers[LEAT_RUN_COMMANDS];
 };
 
 static int pointer_of(PyObject *capsule, const char *name, void **ret_pointer)
@@ -194,19 +192,6 @@ NATIVE(server_feed)
     return rc == LEAT_OK ? Py_NewRef(Py_None) : native_fail(rc);
 }
 
-/* libleat-service 0.5 lacks these, so the first caller with many sessions looks them up. */
-static __typeof__(leat_caller_add) *add_session;
-static __typeof__(leat_caller_poll_sessions) *poll_sessions;
-
-static bool find_sessions(void)
-{
-    if (!add_session) {
-        poll_sessions = dlsym(RTLD_DEFAULT, "leat_caller_poll_sessions");
-        add_session = dlsym(RTLD_DEFAULT, "leat_caller_add");
-    }
-    return add_session && poll_sessions;
-}
-
 NATIVE(caller_open)
 {
     char why[800] = "";
@@ -220,9 +205,6 @@ NATIVE(caller_open)
                           &options->session_timeout_ns, &options->in_flight_max, &remote.gateways,
                           &remote.user, &remote.password, &remote.ca_file))
         return NULL;
-    if (options->flags & LEAT_CALLER_SESSIONS && !find_sessions())
-        return native_explain(LEAT_EVERSION,
-                              "Sessions need libleat-service 0.6 or later: upgrade libleat0");
     PyThreadState *thread = PyEval_SaveThread();
     int rc = leat_caller_open(options, &caller, &session);
     PyEval_RestoreThread(thread);
@@ -238,7 +220,7 @@ NATIVE(caller_add)
     if (!PyArg_ParseTuple(arguments, "O&skzz", caller_of, &caller, &options.label,
                           &options.session_timeout_ns, &options.user, &options.password))
         return NULL;
-    return PyLong_FromLong(add_session(caller, &options, NULL));
+    return PyLong_FromLong(leat_caller_add(caller, &options, NULL));
 }
 
 static int64_t submit(struct leat_caller *caller, struct leat_session_request *request,
@@ -293,7 +275,7 @@ NATIVE(caller_poll)
     if (!PyArg_ParseTuple(arguments, "O&pk", caller_of, &caller, &has_many, &timeout_ns))
         return NULL;
     PyThreadState *thread = PyEval_SaveThread();
-    int count = has_many ? poll_sessions(caller, replies.many, REPLIES, timeout_ns)
+    int count = has_many ? leat_caller_poll_sessions(caller, replies.many, REPLIES, timeout_ns)
                          : leat_caller_poll(caller, replies.one, REPLIES, timeout_ns);
     PyEval_RestoreThread(thread);
     if (count < 0)

@@ -68,6 +68,7 @@ class Hooks(unittest.TestCase):
         async def stream(*_: object) -> Any:
             yield
         functor = type("Functor", (), {"__call__": coroutine})()
+        method: object
         for hook in (*self.HOOKS, "apply", "query"):
             for method in (coroutine, generator, stream, functor, staticmethod(functools.partial(functor, 1)),
                            functools.partialmethod(coroutine, 1), classmethod(coroutine)):

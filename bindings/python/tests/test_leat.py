@@ -243,7 +243,7 @@ class Threads(unittest.TestCase):
             Path(folder, "libleat.so.0").touch()
             done = subprocess.run([sys.executable, "-c", "import leat"], cwd=folder, capture_output=True, text=True,
                                   env={**os.environ, "LD_LIBRARY_PATH": folder}, check=False)
-        self.assertIn("meson install", done.stderr)
+        self.assertIn("ninja -C build install", done.stderr)
 
 
 class Tasks(unittest.IsolatedAsyncioTestCase):

@@ -26,12 +26,12 @@ fn from_file(saved: &[u8], subject: &str) -> Option<Vec<u8>> {
 /// libleat checks each partition's fields.
 pub fn parse(saved: &[u8], subject: &str) -> Result<Vec<leat_bookmark>> {
     let in_file = from_file(saved, subject);
-    let chunks = in_file.as_deref().unwrap_or(saved).chunks_exact(BYTES);
-    if chunks.len() == 0 || !chunks.remainder().is_empty() {
+    let (chunks, rest) = in_file.as_deref().unwrap_or(saved).as_chunks::<BYTES>();
+    if chunks.is_empty() || !rest.is_empty() {
         return Err(refusal(subject));
     }
     // SAFETY: each chunk has the struct's size, and any bytes are such a struct.
-    Ok(chunks.map(|chunk| unsafe { chunk.as_ptr().cast::<leat_bookmark>().read_unaligned() }).collect())
+    Ok(chunks.iter().map(|chunk| unsafe { chunk.as_ptr().cast::<leat_bookmark>().read_unaligned() }).collect())
 }
 
 pub fn to_bytes(all: &[leat_bookmark]) -> Vec<u8> {

@@ -55,13 +55,7 @@ impl Work {
             match self {
                 Work::Append { ack } => sys::leat_bulk_append(client, at, bytes, ack, ns, &mut 0),
                 Work::Commit { feed, .. } if bytes == 0 => sys::leat_feed_commit_start(feed, ns, call),
-                Work::Commit { feed, flags } => {
-                    match sys::leat_bulk_commit_start(client, at, bytes, feed, flags, ns, call) {
-                        // libleat 0.4 refuses the flag.
-                        sys::EINVAL if flags != 0 => sys::leat_bulk_commit_start(client, at, bytes, feed, 0, ns, call),
-                        rc => rc,
-                    }
-                }
+                Work::Commit { feed, flags } => sys::leat_bulk_commit_start(client, at, bytes, feed, flags, ns, call),
             }
         }
     }

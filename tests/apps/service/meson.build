@@ -3,7 +3,7 @@ tally = executable('tally', 'tally.c', 'tally_driver.c', dependencies: service_d
 service_echo = executable('echo', 'echo.c', dependencies: service_dep,
   c_args: '-fno-lto') # so that the library's instructions are not counted as its own
 traders = executable('traders', 'traders.c', dependencies: service_dep)
-tally_depends = [leatd, leat, libservice, libjni, tally, service_echo, faultcalls]
+tally_depends = [leatd, leat, libservice, tally, service_echo, faultcalls]
 foreach name : ['budgets', 'callers', 'containment', 'debugger', 'failover', 'faults', 'figures', 'history', 'loss',
                 'machine', 'sessions', 'snapshots']
   test('service ' + name + (name == 'loss' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),
@@ -42,8 +42,8 @@ test('service counts, slow', python,
 test('service sleeps', python, args: [files('test_service_counts.py'), 'sleeps'], depends: tally_depends, env: apps_env,
   protocol: 'tap', timeout: 600, is_parallel: false, suite: ['apps', 'unsanitized', 'slow', 'quiet'])
 
-foreach language : ['c', 'go', 'java', 'python', 'rust', 'java17', 'java21', 'java25']
-  foreach stage : language in ['java17', 'java21', 'java25'] ? ['slow'] : ['short', 'slow']
+foreach language : ['c', 'go', 'java', 'python', 'rust']
+  foreach stage : ['short', 'slow']
     test('service in ' + language + (stage == 'slow' ? ', slow' : ''), python,
       args: [files('../../bindings/test_services.py'), language, stage], depends: tally_depends, env: apps_env,
       protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))

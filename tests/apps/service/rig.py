@@ -43,7 +43,7 @@ def program(language):
 def python_binding():
     for library in "client/libleat.so.0", "service/libleat-service.so.0":
         ctypes.CDLL(os.path.join(BUILD, library))
-    sys.path.insert(0, str(built("python3")))
+    sys.path.insert(0, str(built("python")))
     return importlib.import_module("leat")
 
 

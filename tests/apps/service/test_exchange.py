@@ -20,13 +20,11 @@ import binding
 import links
 from cluster import BUILD, LEAT, Cluster, Node, skip_unless_root, watched
 from members import add_client, by_id, healthy, run, until
-from test_released import lack_of
-from test_released_services import binding_program
+from test_released import lack_of_release, released_programs
 
 sys.path.insert(0, str(binding.ROOT / "tests/apps"))
 from gateways import Gateway  # noqa: E402
 
-RELEASE = "03b9be44"  # 0.4.0, whose callers cannot read runs
 ORDERS, STRIDE = 1_000_000, 5000
 NAME = "exchange"
 Replies = dict[tuple[int, int], bytes]  # by session and number
@@ -50,10 +48,10 @@ class Trader:
     """Sends random orders until it is finished. It slows down at its goal, so that a slow run has no more to check."""
 
     def __init__(self, node: Node, kind: str) -> None:
-        """The kind is direct, logged, or released: the program and the binding of 0.4.0."""
+        """The kind is direct, logged, or released: the program and the binding of the last release."""
         self.node, self.kind, self.path = node, kind, Path(node.cluster.dir, f"trader-{kind}")
         self.process = java(node, "Trader", NAME, *["logged"] * (kind == "logged"), out=self.path,
-                            programs=binding_program(RELEASE, "java", False).parent if kind == "released" else None)
+                            programs=released_programs("java", False) if kind == "released" else None)
         self.sent: list[int] = []  # the quantities
         self.placed = self.seen_bytes = self.goal = 0
         self.finishing = threading.Event()
@@ -280,7 +278,7 @@ def audit(market: Market, backup: str, earlier: Audit = Audit({}, [])) -> Audit:
 
 def a_million_orders_survive_faults_an_upgrade_and_a_restore(cluster: Cluster) -> None:
     skip_unless_root()
-    if lacking := lack_of(RELEASE):
+    if lacking := lack_of_release():
         raise binding.tap.Skip(lacking)
     built("java")
     service, backup = Service(cluster, name=NAME), f"{cluster.dir}/under-load"
@@ -319,8 +317,8 @@ def the_demo_loses_nothing_and_leaves_nothing(cluster: Cluster) -> None:
 if __name__ == "__main__":
     if not binding.lack("java"):
         built("java")  # Maven needs the network
-        if not lack_of(RELEASE):
-            binding_program(RELEASE, "java", False)
+        if not lack_of_release():
+            released_programs("java", False)
     links.enter_namespace()
     main((a_million_orders_survive_faults_an_upgrade_and_a_restore, nodes()),
          (the_demo_loses_nothing_and_leaves_nothing, {"count": 0}))

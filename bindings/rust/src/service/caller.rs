@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //! A session for one thread. It allocates nothing for a command or a reply.
-use super::sessions::{Functions, Session};
+use super::sessions::Session;
 use super::sys::{self, answer_of, c_text, failure, leat_reply, lent, query_of, reply_of, request_of};
 use crate::op::nanoseconds;
 use crate::sys::{EAGAIN, Handle};
@@ -106,8 +106,7 @@ pub enum Received<'a> {
 pub struct Caller {
     pub(super) handle: Option<Handle>,
     pub(super) timeout: Duration,
-    /// `None`: it has one session.
-    pub(super) many: Option<Functions>,
+    pub(super) has_many: bool,
     session: u64,
     pending: usize,
 }
@@ -137,7 +136,7 @@ pub(super) fn open(
     options: CallerOptions,
     flags: u32,
 ) -> Result<Caller> {
-    let many = (flags & sys::CALLER_SESSIONS != 0).then(Functions::find).transpose()?;
+    let has_many = flags & sys::CALLER_SESSIONS != 0;
     let own = |text: Option<&str>| text.map(c_text).transpose();
     let pointer = |text: &Option<CString>| text.as_deref().map_or(std::ptr::null(), CStr::as_ptr);
     let (user, password) = gateways.and_then(|remote| remote.login).unzip();
@@ -168,7 +167,7 @@ pub(super) fn open(
     };
     // SAFETY: the strings outlive the call.
     match unsafe { sys::leat_caller_open(&given, &mut handle, &mut session) } {
-        0 => Ok(Caller { handle: Some(handle), timeout: options.timeout, many, session, pending: 0 }),
+        0 => Ok(Caller { handle: Some(handle), timeout: options.timeout, has_many, session, pending: 0 }),
         error => Err(failure(error, &why)),
     }
 }
@@ -303,9 +302,9 @@ impl Caller {
         let (handle, mut whole) = (self.handle.ok_or(Code::CLOSED)?, sys::leat_session_reply::default());
         // SAFETY: the caller is open, and the result borrows it.
         let (count, reply, data, key) = unsafe {
-            let count = match self.many {
-                Some(functions) => (functions.poll)(handle, &mut whole, 1, nanoseconds(timeout)),
-                None => sys::leat_caller_poll(handle, &mut whole.base, 1, nanoseconds(timeout)),
+            let count = match self.has_many {
+                true => sys::leat_caller_poll_sessions(handle, &mut whole, 1, nanoseconds(timeout)),
+                false => sys::leat_caller_poll(handle, &mut whole.base, 1, nanoseconds(timeout)),
             };
             let reply = &whole.base;
             (count, reply, lent(reply.data, reply.length).unwrap_or_default(), lent(reply.key, reply.key_length))

@@ -6,7 +6,6 @@ use std::alloc::{Layout, alloc_zeroed, dealloc, handle_alloc_error};
 #[repr(C)]
 struct Shared {
     run: leat_server_run,
-    /// Zeros at first, which the library of release 0.5 leaves as they are.
     callers: [leat_run_caller; 1024],
 }
 

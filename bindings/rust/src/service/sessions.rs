@@ -1,66 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Many sessions for one thread. They allocate nothing for a command or a reply.
 use super::caller::{Caller, CallerOptions, Gateways, Received, number_of, open};
-use super::sys::{self, c_text, failure, leat_reply, leat_session_options, leat_session_reply, lent};
+use super::sys::{self, c_text, failure, leat_reply, leat_session_options, lent};
 use crate::op::nanoseconds;
 use crate::sys::Handle;
 use crate::{Client, Code, Result, Undelivered};
 use std::collections::HashSet;
-use std::ffi::{CStr, c_char, c_void};
+use std::ffi::CStr;
 use std::fmt;
 use std::time::Duration;
 
-type AddFunction = unsafe extern "C" fn(Handle, &leat_session_options, Option<&mut leat_reply>) -> i64;
-type PollFunction = unsafe extern "C" fn(Handle, &mut leat_session_reply, u32, u64) -> i32;
-
-unsafe extern "C" {
-    fn dlsym(library: *mut c_void, name: *const c_char) -> *mut c_void;
-}
-
-/// libleat-service 0.5 lacks these, so they are looked up.
-#[derive(Clone, Copy)]
-pub(super) struct Functions {
-    add: AddFunction,
-    pub(super) poll: PollFunction,
-}
-
-impl Functions {
-    pub(super) fn find() -> Result<Self> {
-        // SAFETY: the names are terminated, and leat/caller.h gives the functions these types.
-        let found = unsafe {
-            let find = |name: &CStr| dlsym(std::ptr::null_mut(), name.as_ptr());
-            std::mem::transmute::<*mut c_void, Option<AddFunction>>(find(c"leat_caller_add"))
-                .zip(std::mem::transmute::<*mut c_void, Option<PollFunction>>(find(c"leat_caller_poll_sessions")))
-        };
-        let missing = || failure(sys::EVERSION, b"Sessions need libleat-service 0.6 or later: upgrade libleat0");
-        found.map(|(add, poll)| Functions { add, poll }).ok_or_else(missing)
-    }
-
-    /// Returns as `leat_caller_add`.
-    ///
-    /// # Safety
-    /// The caller is open.
-    pub(super) unsafe fn add(
-        self,
-        caller: Handle,
-        options: SessionOptions,
-        reply: Option<&mut leat_reply>,
-    ) -> Result<i64> {
-        let (user, password) = options.login.unzip();
-        let (user, password) = (user.map(c_text).transpose()?, password.map(c_text).transpose()?);
-        let label = c_text(options.label)?;
-        let given = leat_session_options {
-            size: size_of::<leat_session_options>() as u32,
-            reserved_word: 0,
-            label: label.as_ptr(),
-            session_timeout_ns: options.session_timeout.map_or(0, |time| nanoseconds(time).max(1)),
-            user: user.as_deref().map_or(std::ptr::null(), CStr::as_ptr),
-            password: password.as_deref().map_or(std::ptr::null(), CStr::as_ptr),
-            context: options.context,
-        };
-        // SAFETY: see above, and the strings outlive the call.
-        Ok(unsafe { (self.add)(caller, &given, reply) })
-    }
+/// Returns as `leat_caller_add`.
+///
+/// # Safety
+/// The caller is open.
+pub(super) unsafe fn add(caller: Handle, options: SessionOptions, reply: Option<&mut leat_reply>) -> Result<i64> {
+    let (user, password) = options.login.unzip();
+    let (user, password) = (user.map(c_text).transpose()?, password.map(c_text).transpose()?);
+    let label = c_text(options.label)?;
+    let given = leat_session_options {
+        size: size_of::<leat_session_options>() as u32,
+        reserved_word: 0,
+        label: label.as_ptr(),
+        session_timeout_ns: options.session_timeout.map_or(0, |time| nanoseconds(time).max(1)),
+        user: user.as_deref().map_or(std::ptr::null(), CStr::as_ptr),
+        password: password.as_deref().map_or(std::ptr::null(), CStr::as_ptr),
+        context: options.context,
+    };
+    // SAFETY: see above, and the strings outlive the call.
+    Ok(unsafe { sys::leat_caller_add(caller, &given, reply) })
 }
 
 /// How to open one of many sessions.
@@ -153,10 +121,10 @@ impl Sessions {
     }
 
     fn add(&mut self, options: SessionOptions, reply: Option<&mut leat_reply>) -> Result<i64> {
-        let (handle, functions) = self.caller.handle.zip(self.caller.many).ok_or(Code::CLOSED)?;
+        let handle = self.caller.handle.ok_or(Code::CLOSED)?;
         self.has_opened = true;
         // SAFETY: the caller is open.
-        unsafe { functions.add(handle, options, reply) }
+        unsafe { add(handle, options, reply) }
     }
 
     /// Opens a session, and waits until the service has seen it. It also returns the id by which the service knows it.

@@ -13,8 +13,6 @@ use std::task::{Context, Poll, Waker};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-/// With libleat-service 0.5, whose poll cannot be woken.
-const POLL: Duration = Duration::from_millis(20);
 /// For what waits for room, unless a reply of its own session comes first.
 const RETRY: Duration = Duration::from_millis(1);
 
@@ -104,10 +102,11 @@ pub(super) struct Calls {
 }
 
 impl Calls {
-    /// Whether the library has accepted the request.
-    pub(super) fn control(&self, session: i64, flags: u32) -> bool {
-        // SAFETY: the poller takes the handle away under this lock, before it closes the caller.
-        self.handle.as_ref().is_ok_and(|handle| unsafe { sys::control(*handle, session, flags) } == 0)
+    pub(super) fn control(&self, session: i64, flags: u32) {
+        if let Ok(handle) = self.handle {
+            // SAFETY: the poller takes the handle away under this lock, before it closes the caller.
+            unsafe { sys::control(handle, session, flags) };
+        }
     }
 
     /// Sends what is queued for that session, and the queued queries.
@@ -223,7 +222,7 @@ impl Caller {
     /// the polling thread, so it must not wait for one of those.
     pub fn share(mut self, mut listener: impl FnMut(Result<Received>) + Send + 'static) -> SharedCaller {
         let (handle, timeout) = (self.handle.ok_or(Code::CLOSED.into()), self.timeout);
-        let states = self.many.is_none().then(|| (0, State::default())).into_iter().collect();
+        let states = (!self.has_many).then(|| (0, State::default())).into_iter().collect();
         let (blocked, queries) = Default::default();
         let calls = Calls { handle, timeout, is_closing: false, states, blocked, queries };
         let calls = Arc::new(Mutex::new(calls));
@@ -244,7 +243,6 @@ impl Caller {
     }
 
     fn deliver(&mut self, calls: &Mutex<Calls>, listener: &mut impl FnMut(Result<Received>)) -> Result<()> {
-        let idle = if lock(calls).control(0, sys::REQUEST_WAKE) { Duration::MAX } else { POLL };
         let (mut timeout, mut retried) = (RETRY, Instant::now());
         loop {
             let (session, received) = self.receive(timeout)?.map(|(session, news)| (session.handle, news)).unzip();
@@ -263,7 +261,7 @@ impl Caller {
             } else if calls.has_queued() {
                 calls.send_queued(session);
             }
-            timeout = if calls.has_queued() { RETRY } else { idle };
+            timeout = if calls.has_queued() { RETRY } else { Duration::MAX };
             let is_done = calls.is_done();
             drop(calls);
             match (received, call) {

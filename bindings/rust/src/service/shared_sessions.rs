@@ -2,7 +2,7 @@
 //! Many sessions for many threads and futures. Each keeps its own events, so that a slow consumer delays no other.
 use super::caller::{Received, number_of};
 use super::harness::Event;
-use super::sessions::{Functions, SessionOptions, Sessions};
+use super::sessions::{SessionOptions, Sessions, add};
 use super::shared::{Call, Calls, SharedCaller, failed, lock};
 use super::sys;
 use crate::{Code, Error, Result};
@@ -116,7 +116,6 @@ impl<T> Future for Waiting<'_, T> {
 /// and closes them.
 pub struct SharedSessions {
     caller: SharedCaller,
-    functions: Functions,
     has_events: bool,
 }
 
@@ -132,11 +131,11 @@ impl Sessions {
     /// Call it before the first open. `listener` runs on the polling thread, and gets the changes of the connection,
     /// and the error with which the whole handle fails.
     pub fn share(mut self, listener: impl FnMut(Result<Received>) + Send + 'static) -> Result<SharedSessions> {
-        let functions = self.caller.handle.and(self.caller.many).ok_or(Code::CLOSED)?;
+        self.caller.handle.ok_or(Code::CLOSED)?;
         if self.has_opened {
             return Err(Error::invalid("share the sessions before the first open"));
         }
-        Ok(SharedSessions { caller: self.caller.take().share(listener), functions, has_events: self.has_events })
+        Ok(SharedSessions { caller: self.caller.take().share(listener), has_events: self.has_events })
     }
 }
 
@@ -160,7 +159,7 @@ impl SharedSessions {
         loop {
             let mut calls = lock(&self.caller.calls);
             // SAFETY: the poller takes the handle away under this lock, before it closes the caller.
-            let handle = unsafe { self.functions.add(calls.handle.clone()?, options, None) }?;
+            let handle = unsafe { add(calls.handle.clone()?, options, None) }?;
             if number_of(handle)?.is_some() {
                 let inbox = calls.states.entry(handle).or_default().inbox.clone();
                 lock(&inbox).is_discarding = !self.has_events;

@@ -112,6 +112,8 @@ unsafe extern "C" {
     pub fn leat_caller_offer(caller: Handle, data: *const u8, length: usize) -> i64;
     pub fn leat_caller_claim(caller: Handle, length: usize, bytes: Option<&mut *mut u8>) -> i32;
     pub fn leat_caller_poll(caller: Handle, replies: &mut leat_reply, max: u32, ns: u64) -> i32;
+    pub fn leat_caller_add(caller: Handle, options: &leat_session_options, reply: Option<&mut leat_reply>) -> i64;
+    pub fn leat_caller_poll_sessions(caller: Handle, replies: &mut leat_session_reply, max: u32, ns: u64) -> i32;
     pub fn leat_caller_submit(caller: Handle, request: &leat_session_request, reply: Option<&mut leat_reply>) -> i64;
     pub fn leat_output_decode(header: &leat_header, output: &mut leat_output) -> i32;
 }

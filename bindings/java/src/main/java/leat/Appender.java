@@ -92,7 +92,7 @@ public final class Appender implements AutoCloseable {
         send();
     }
 
-    /** The same for a part of a segment. It needs Java 22. */
+    /** The same for a part of a segment. */
     public void append(long token, MemorySegment buffer, long at, int length) {
         queue(token, buffer, at, length);
         send();
@@ -114,7 +114,7 @@ public final class Appender implements AutoCloseable {
         enter(token);
     }
 
-    /** The same for a part of a segment. It needs Java 22. */
+    /** The same for a part of a segment. */
     public void queue(long token, MemorySegment buffer, long at, int length) {
         Objects.checkFromIndexSize(at, length, buffer.byteSize());
         makeRoom();
@@ -186,7 +186,7 @@ public final class Appender implements AutoCloseable {
 
     private void checkThread() {
         if (Thread.currentThread() != owner) {
-            throw Threads.wrongThread("the appender belongs to " + owner);
+            throw new WrongThreadException("the appender belongs to " + owner);
         }
     }
 

@@ -15,7 +15,7 @@ final class Completer {
     private volatile Thread thread;
 
     final class Promise extends Flight implements Guarded.Source {
-        final CompletableFuture<Position> future = Native.BRIDGE.future(this);
+        final CompletableFuture<Position> future = new Guarded<>(this);
         private boolean isNoticed;
         private boolean isCounted;
 

@@ -173,7 +173,7 @@ final class Connection {
             sleep(leftNs);
             return;
         }
-        boolean isShared = lock.hasQueuedThreads() || completer.isRunning() || Threads.isVirtual();
+        boolean isShared = lock.hasQueuedThreads() || completer.isRunning() || Thread.currentThread().isVirtual();
         pump(Math.min(leftNs, isShared ? SPIN_SHARED_NS : SPIN_ALONE_NS));
     }
 
@@ -191,7 +191,7 @@ final class Connection {
     private void sleep(long leftNs) {
         long milliseconds = (Math.max(0, leftNs) + 999_999) / 1_000_000;
         boolean isLong = isQuiet && milliseconds > SLEEP_MAX_MS;
-        if (!hasSleeper && (milliseconds == 0 || !isLong && !Threads.isVirtual())) {
+        if (!hasSleeper && (milliseconds == 0 || !isLong && !Thread.currentThread().isVirtual())) {
             poll(Math.min(milliseconds, SLEEP_MAX_MS));
             return;
         }

@@ -134,7 +134,7 @@ final class Dispatcher {
 
     byte[] await(CallerSession from, Lane lane, byte[] command, long deadlineNs) {
         refuseDriver();
-        return await(start(from, lane, command, deadlineNs, Threads.isVirtual()), lane != queries);
+        return await(start(from, lane, command, deadlineNs, Thread.currentThread().isVirtual()), lane != queries);
     }
 
     static <T> T await(CompletableFuture<T> future, boolean isCall) {
@@ -401,11 +401,10 @@ final class Dispatcher {
     private void attend() {
         lock.lock();
         try {
-            long sliceNs = !isClosing && session.wake() ? Connection.FOREVER_NS : SLICE_NS;
             while (!isClosing && session.end == null) {
                 Thread.interrupted(); // a listener's interrupt must not make it spin
                 if (relieved < entrusted) {
-                    step(sliceNs, sliceNs, null);
+                    step(Connection.FOREVER_NS, Connection.FOREVER_NS, null);
                 } else {
                     wanted.awaitUninterruptibly();
                 }

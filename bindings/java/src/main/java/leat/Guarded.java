@@ -2,13 +2,12 @@
 package leat;
 
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /** A future, or a stage that depends on one, for which the completing thread cannot wait. */
-class Guarded<T> extends CompletableFuture<T> {
+final class Guarded<T> extends CompletableFuture<T> {
     interface Source {
         Thread completer();
 
@@ -65,13 +64,16 @@ class Guarded<T> extends CompletableFuture<T> {
         return super.isCompletedExceptionally();
     }
 
-    /** Overrides a method of Java 19. */
+    @Override
+    public State state() {
+        source.notice();
+        return super.state();
+    }
+
+    @Override
     public Throwable exceptionNow() {
-        if (!isCompletedExceptionally() || isCancelled()) {
-            throw new IllegalStateException("the future has not failed");
-        }
-        Throwable error = handle((value, failure) -> failure).join();
-        return error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
+        source.notice();
+        return super.exceptionNow();
     }
 
     @Override

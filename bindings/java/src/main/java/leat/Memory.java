@@ -27,12 +27,13 @@ final class Memory {
     /** Zeros, aligned as by malloc. The garbage collector frees them. */
     static Memory allocate(long size) {
         ByteBuffer bytes = ByteBuffer.allocateDirect((int) Math.min(size, Integer.MAX_VALUE));
-        return new Memory(bytes, Native.BRIDGE.address(bytes));
+        return new Memory(bytes, MemorySegment.ofBuffer(bytes).address());
     }
 
     /** C's memory. */
+    @SuppressWarnings("restricted")
     static Memory at(long address, long size) {
-        return new Memory(Native.BRIDGE.wrap(address, Math.toIntExact(size)), address);
+        return new Memory(MemorySegment.ofAddress(address).reinterpret(Math.toIntExact(size)).asByteBuffer(), address);
     }
 
     /** Has the address at {@link #index}, and about 1 GiB behind it. Its position and order must not change. */
@@ -110,7 +111,6 @@ final class Memory {
         return new Memory(bytes.asReadOnlyBuffer(), address);
     }
 
-    /** Needs Java 22. */
     MemorySegment segment() {
         if (segment == null) {
             segment = MemorySegment.ofBuffer(bytes);

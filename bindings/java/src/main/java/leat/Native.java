@@ -1,18 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+
+import java.lang.foreign.Arena;
+import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.Linker;
+import java.lang.foreign.SymbolLookup;
 import java.lang.invoke.MethodHandle;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.NoSuchElementException;
 import java.util.concurrent.TimeUnit;
 
 /** libleat's functions. Leat runs on x86-64, which passes every integer and pointer as 64 bits. */
+@SuppressWarnings("restricted")
 final class Native {
     private static final String LIBC = "libc.so.6";
     private static final String LIBRARY = "libleat.so.0";
+    private static final int ARGUMENTS = 7;
+    private static final MethodHandle CALL = Linker.nativeLinker().downcallHandle(
+        FunctionDescriptor.of(JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG));
 
-    static final Bridge BRIDGE = Bridge.choose();
     static final Function CALLOC = find(LIBC, "calloc");
     static final Function FREE = find(LIBC, "free");
     static final Function SLEEP = find(LIBC, "poll");
@@ -64,23 +74,12 @@ final class Native {
         static final Function OFFER = find(LIBRARY, "leat_caller_offer");
         static final Function CLAIM = find(LIBRARY, "leat_caller_claim");
         static final Function POLL = find(LIBRARY, "leat_caller_poll");
+        static final Function ADD = find(LIBRARY, "leat_caller_add");
+        static final Function POLL_SESSIONS = find(LIBRARY, "leat_caller_poll_sessions");
         static final Function SUBMIT = find(LIBRARY, "leat_caller_submit");
         static final Function OUTPUT_DECODE = find(LIBRARY, "leat_output_decode");
 
         private Services() { }
-    }
-
-    /** Each is null with libleat-service 0.5. */
-    static final class ManySessions {
-        static final Function ADD = findOrNull(Services.LIBRARY, "leat_caller_add");
-        static final Function POLL = findOrNull(Services.LIBRARY, "leat_caller_poll_sessions");
-
-        private ManySessions() { }
-
-        private static Function findOrNull(String library, String name) {
-            MethodHandle handle = BRIDGE.find(library, name);
-            return handle == null ? null : new Function(handle);
-        }
     }
 
     /** A function ignores surplus arguments. */
@@ -90,7 +89,7 @@ final class Native {
         }
 
         long pointer(long... arguments) {
-            long[] all = Arrays.copyOf(arguments, Bridge.ARGUMENTS);
+            long[] all = Arrays.copyOf(arguments, ARGUMENTS);
             return invoke(all[0], all[1], all[2], all[3], all[4], all[5], all[6]);
         }
 
@@ -110,18 +109,14 @@ final class Native {
         }
     }
 
-    static UnsatisfiedLinkError missing(String reason) {
-        return new UnsatisfiedLinkError("leat needs libleat 0.6 or later (" + reason + "). Install Leat's Debian "
-            + "package libleat0, or run `sudo meson install -C build` in Leat's source. For another prefix, set "
-            + "LD_LIBRARY_PATH.");
-    }
-
     static Function find(String library, String name) {
-        MethodHandle handle = BRIDGE.find(library, name);
-        if (handle == null) {
-            throw missing("found no " + library + " with " + name);
+        try {
+            return new Function(CALL.bindTo(SymbolLookup.libraryLookup(library, Arena.global()).findOrThrow(name)));
+        } catch (IllegalArgumentException | NoSuchElementException absent) {
+            throw new UnsatisfiedLinkError("leat needs libleat 0.6 or later (found no " + library + " with " + name
+                + "). Install Leat's Debian package libleat0, or run `sudo ninja -C build install` in Leat's source. "
+                + "For another prefix, set LD_LIBRARY_PATH.");
         }
-        return new Function(handle);
     }
 
     static String string(long address) {

@@ -66,7 +66,7 @@ public final class RecordView {
         return view.limit((int) from + length).position((int) from).order(ByteOrder.BIG_ENDIAN);
     }
 
-    /** The read-only memory that holds the value and the key. It needs Java 22. */
+    /** The read-only memory that holds the value and the key. */
     public MemorySegment buffer() {
         return buffer.segment();
     }

@@ -9,7 +9,6 @@ final class Run {
 
     final Memory memory = Memory.allocate(Abi.ServerRun.SIZEOF);
     final ByteBuffer bytes = memory.bytes;
-    /** Zeros at first, which the library of release 0.5 leaves as they are. */
     final Memory callers = Memory.allocate(Abi.RUN_COMMANDS * Abi.RunCaller.SIZEOF);
     /** 0 unless the input is a command. */
     int count;

@@ -26,9 +26,6 @@ final class Session {
     private int count;
 
     Session(Path socket, String name, CallerOptions given, long timeoutNs, boolean hasMany) {
-        if (hasMany && Native.ManySessions.ADD == null) {
-            throw new LeatException(Abi.EVERSION, 0, "Sessions need libleat-service 0.6 or later: upgrade libleat0");
-        }
         this.hasMany = hasMany;
         try (Scope arena = new Scope()) {
             Memory options = arena.allocate(Abi.CallerRemoteOptions.SIZEOF);
@@ -73,13 +70,13 @@ final class Session {
             options.setLong(Abi.SessionOptions.USER, arena.text(given.user));
             options.setLong(Abi.SessionOptions.PASSWORD, arena.text(given.password));
             options.setLong(Abi.SessionOptions.CONTEXT, slot);
-            return Native.ManySessions.ADD.pointer(handle, options.address());
+            return Native.Services.ADD.pointer(handle, options.address());
         }
     }
 
-    /** Ends the wait of the present fetch, or of the next. Returns false with libleat-service 0.5, which cannot. */
-    boolean wake() {
-        return offer(0, Abi.REQUEST_WAKE, 0, 0, 0) == 0;
+    /** Ends the wait of the present fetch, or of the next. */
+    void wake() {
+        offer(0, Abi.REQUEST_WAKE, 0, 0, 0);
     }
 
     /** Returns as leat_caller_submit. `member` is a handle from {@link #add}, or 0. The deadline 0 is none. */
@@ -109,7 +106,7 @@ final class Session {
             return;
         }
         next = 0;
-        count = hasMany ? Native.ManySessions.POLL.fast(handle, replies.address(), REPLIES_MAX, timeoutNs, 0, 0)
+        count = hasMany ? Native.Services.POLL_SESSIONS.fast(handle, replies.address(), REPLIES_MAX, timeoutNs, 0, 0)
             : Native.Services.POLL.fast(handle, replies.address(), REPLIES_MAX, timeoutNs, 0, 0);
         if (count < 0) {
             end = new LeatException(count, 0, count == Abi.ENOSESSION ? UTF_8.decode(value(0)).toString() : "");

@@ -1,44 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import java.lang.invoke.MethodHandle;
-import java.lang.invoke.MethodHandles;
-import java.lang.invoke.MethodType;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/** The library's threads, and what only Java 21 knows about threads. */
+/** The library's threads. */
 final class Threads {
-    private static final MethodHandle IS_VIRTUAL = findIsVirtual();
-
     private Threads() { }
-
-    private static MethodHandle findIsVirtual() {
-        try {
-            return MethodHandles.lookup().findVirtual(Thread.class, "isVirtual", MethodType.methodType(boolean.class));
-        } catch (ReflectiveOperationException absent) {
-            return null;
-        }
-    }
-
-    static boolean isVirtual() {
-        try {
-            return IS_VIRTUAL != null && (boolean) IS_VIRTUAL.invokeExact(Thread.currentThread());
-        } catch (Throwable error) {
-            throw new AssertionError(error);
-        }
-    }
-
-    static RuntimeException wrongThread(String message) {
-        try {
-            return (RuntimeException) Class.forName("java.lang.WrongThreadException").getConstructor(String.class)
-                .newInstance(message);
-        } catch (ReflectiveOperationException absent) {
-            return new IllegalStateException(message);
-        }
-    }
 
     static Thread start(String name, Runnable work) {
         var thread = new Thread(work, name);

@@ -1,27 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.function.Consumer;
-import org.junit.Test;
+import org.junit.jupiter.api.Test;
 
-/** The paths without allocations that all runtimes have. Needs a node at $LEAT_SOCKET. */
+/** The paths over a ByteBuffer, which allocate nothing. Needs a node at $LEAT_SOCKET. */
 public final class BufferIT {
     private static final com.sun.management.ThreadMXBean THREADS =
         (com.sun.management.ThreadMXBean) ManagementFactory.getThreadMXBean();
 
     static long allocated() {
         return THREADS.getCurrentThreadAllocatedBytes();
-    }
-
-    @Test
-    public void onlyOlderRuntimesUseJni() {
-        assertEquals(Runtime.version().feature() < 22, Native.BRIDGE instanceof Jni);
     }
 
     @Test
@@ -49,7 +44,7 @@ public final class BufferIT {
                 }
                 bytes += allocated();
             }
-            assertTrue(bytes + " bytes", bytes < count);
+            assertTrue(bytes < count, bytes + " bytes");
         }
     }
 }

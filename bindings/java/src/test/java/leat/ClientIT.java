@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertFalse;
-import static org.junit.Assert.assertNull;
-import static org.junit.Assert.assertThrows;
-import static org.junit.Assert.assertTrue;
-import static org.junit.Assert.fail;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.fail;
 
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -19,8 +19,9 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.ThreadFactory;
 import leat.LeatException.Reason;
-import org.junit.After;
-import org.junit.Test;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 /** What the shared scenarios cannot ask. Needs a node at $LEAT_SOCKET. */
 public final class ClientIT {
@@ -29,7 +30,7 @@ public final class ClientIT {
     private final Client client = Client.attach();
     private final Log log = client.log("default");
 
-    @After
+    @AfterEach
     public void close() {
         client.close();
     }
@@ -54,7 +55,7 @@ public final class ClientIT {
         for (int left = 100; left > 0; polls++) {
             left -= member.poll(left, Duration.ofMinutes(1), record -> { });
         }
-        assertTrue(polls + " polls", polls < 50);
+        assertTrue(polls < 50, polls + " polls");
     }
 
     @Test
@@ -64,8 +65,7 @@ public final class ClientIT {
         try (Client other = Client.attach()) {
             assertThrows(IllegalArgumentException.class, () -> other.transaction().append(log, SAMPLE));
         }
-        assertEquals(Runtime.version().feature() >= 19 ? "WrongThreadException" : "IllegalStateException",
-            failure(CompletableFuture.runAsync(appender::flush)).getClass().getSimpleName());
+        assertEquals(WrongThreadException.class, failure(CompletableFuture.runAsync(appender::flush)).getClass());
         assertThrows(IllegalArgumentException.class, () -> log.appendBatch(List.of()));
         assertThrows(IllegalArgumentException.class, () -> log.appendAt(-1, SAMPLE));
         assertThrows(IllegalArgumentException.class, () -> client.log("default\0x"));
@@ -77,7 +77,8 @@ public final class ClientIT {
         assertEquals(end, log.appendAtAsync(end, SAMPLE).join().offset());
     }
 
-    @Test(timeout = 120_000)
+    @Test
+    @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     public void aDependentActionThatWaitsForAFutureFailsInsteadOfHanging() {
         CompletableFuture<Long> outcome = new CompletableFuture<>(); // a thread in join() would help to run the action
         log.connection.run(() -> log.appendAsync(SAMPLE)
@@ -126,7 +127,8 @@ public final class ClientIT {
         assertTrue(waiting.get());
     }
 
-    @Test(timeout = 60_000)
+    @Test
+    @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     public void anIdleFollowerParks() throws Exception {
         followerParks(log, Thread::new);
     }
@@ -171,7 +173,7 @@ public final class ClientIT {
     @Test
     public void messagesNameTheSettings() {
         var error = assertThrows(LeatException.class, () -> client.createLog("wrong", new Settings().segmentBytes(5)));
-        assertTrue(error.getMessage(), error.getMessage().startsWith("Settings.segmentBytes"));
+        assertTrue(error.getMessage().startsWith("Settings.segmentBytes"), error.getMessage());
     }
 
     @Test

@@ -2,21 +2,19 @@
 package leat;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.lang.reflect.Field;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Locale;
-import org.junit.Rule;
-import org.junit.Test;
-import org.junit.rules.TemporaryFolder;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** The binding against the installed libleat. */
 public final class LibraryIT {
-    @Rule
-    public final TemporaryFolder folder = new TemporaryFolder();
-
     private static String output(ProcessBuilder command) throws IOException {
         return new String(command.redirectErrorStream(true).start().getInputStream().readAllBytes(), UTF_8);
     }
@@ -44,10 +42,11 @@ public final class LibraryIT {
     }
 
     @Test
-    public void anUnusableLibrarySaysHowToInstallIt() throws IOException {
+    public void anUnusableLibrarySaysHowToInstallIt(@TempDir Path folder) throws IOException {
         var command = new ProcessBuilder(System.getProperty("java.home") + "/bin/java", "-cp",
             System.getProperty("java.class.path"), "Bank", "ann", "bob", "1");
-        command.environment().put("LD_LIBRARY_PATH", folder.newFile("libleat.so.0").getParent());
-        assertTrue(output(command).contains("meson install"));
+        Files.createFile(folder.resolve("libleat.so.0"));
+        command.environment().put("LD_LIBRARY_PATH", folder.toString());
+        assertTrue(output(command).contains("ninja -C build install"));
     }
 }

@@ -2,10 +2,10 @@
 package leat;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static org.junit.Assert.assertArrayEquals;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertThrows;
-import static org.junit.Assert.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -17,9 +17,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import leat.LeatException.Reason;
-import org.junit.AfterClass;
-import org.junit.BeforeClass;
-import org.junit.Test;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
 
 /** What the shared scenarios cannot ask about services. Needs the service "echo" at $LEAT_SOCKET. */
 public final class ServiceIT {
@@ -99,14 +99,14 @@ public final class ServiceIT {
         public void restore(DataInputStream in) { }
     }
 
-    @BeforeClass
+    @BeforeAll
     public static void serve() {
         client = Client.attach();
         server = client.server("echo", Echo::new, new ServerOptions());
         Threads.start("echo", server::run);
     }
 
-    @AfterClass
+    @AfterAll
     public static void close() {
         server.close();
         fails(Reason.CLOSED, () -> server.read(WAIT, echo -> echo));
@@ -212,7 +212,7 @@ public final class ServiceIT {
                 served += server.read(WAIT, echo -> BufferIT.allocated());
             }
         }
-        assertTrue(served + " and " + called + " bytes", served < count && called < count);
+        assertTrue(served < count && called < count, served + " and " + called + " bytes");
     }
 
     /** Keeps one call of each session in flight. A session's attachment counts its replies and its events. */
@@ -266,7 +266,7 @@ public final class ServiceIT {
                 }
             }
             bytes += BufferIT.allocated();
-            assertTrue(bytes + " bytes", bytes < 20 * all.length);
+            assertTrue(bytes < 20 * all.length, bytes + " bytes");
             all[0].pause();
             traders.offer(all[0]);
             assertArrayEquals(ByteBuffer.allocate(8).putLong(all[1].id()).array(),

@@ -2,27 +2,28 @@
 package leat;
 
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertThrows;
-import static org.junit.Assert.assertTrue;
-import static org.junit.Assert.fail;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.fail;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.function.Consumer;
-import org.junit.After;
-import org.junit.Test;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
-/** Memory segments and virtual threads, which Java 17 lacks. Needs a node at $LEAT_SOCKET. */
-public final class Java22IT {
+/** Memory segments and virtual threads. Needs a node at $LEAT_SOCKET. */
+public final class SegmentIT {
     private static final Message SAMPLE = Message.keyed(new byte[] {1}, new byte[] {2, 3});
 
     private final Client client = Client.attach();
     private final Log log = client.log("default");
 
-    @After
+    @AfterEach
     public void close() {
         client.close();
     }
@@ -44,7 +45,8 @@ public final class Java22IT {
         assertEquals(end + 1, log.end());
     }
 
-    @Test(timeout = 60_000)
+    @Test
+    @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     public void anIdleVirtualFollowerParks() throws Exception {
         ClientIT.followerParks(log, Thread.ofVirtual().factory());
     }
@@ -79,6 +81,6 @@ public final class Java22IT {
         }
         assertEquals(0, appender.poll());
         assertEquals(first, reported[0]);
-        assertTrue(allocated + " bytes", allocated < count);
+        assertTrue(allocated < count, allocated + " bytes");
     }
 }
