@@ -10,7 +10,7 @@ FROM debian:13
 WORKDIR /leat
 COPY . .
 RUN tools/deps.sh --also=tini && apt-get clean
-RUN meson setup build -Ddebug=false && meson install -C build --quiet && ldconfig
+RUN bash -c '. tools/env.sh && meson setup build -Ddebug=false && meson install -C build --quiet && ldconfig'
 RUN useradd --create-home leat
 USER leat
 ENTRYPOINT ["tini", "--"]

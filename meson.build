@@ -5,14 +5,18 @@ project('leat', 'c',
   # Between releases: the next one and "~dev", which dpkg and pkg-config sort before that release.
   version: '0.7.0~dev',
   license: 'Apache-2.0',
-  meson_version: '>=1.0.0',
-  default_options: ['c_std=c2x', 'warning_level=2', 'buildtype=debugoptimized', 'b_ndebug=false'])
+  meson_version: '>=1.13.0',
+  default_options: ['c_std=c23', 'warning_level=2', 'buildtype=debugoptimized', 'b_ndebug=false'])
 
 if host_machine.system() != 'linux' or host_machine.cpu_family() != 'x86_64'
   error('Leat builds only for Linux on x86-64, not for @0@ on @1@'.format(host_machine.system(), host_machine.cpu_family()))
 endif
 
 cc = meson.get_compiler('c')
+# clang serves the sanitizers and the fuzzers.
+if not cc.version().version_compare(cc.get_id() == 'clang' ? '>=22' : '>=16')
+  error('Leat needs GCC 16 or later, not @0@ @1@: run tools/deps.sh and `. tools/env.sh`'.format(cc.get_id(), cc.version()))
+endif
 add_project_arguments(
   '-D_GNU_SOURCE', '-D_FILE_OFFSET_BITS=64',
   '-fno-strict-aliasing', '-fstack-protector-strong', '-fvisibility=hidden',
@@ -28,7 +32,7 @@ if get_option('dassert')
   add_project_arguments('-DLEAT_WITH_DASSERT=1', language: 'c')
 endif
 if get_option('fuzz')
-  assert(cc.get_id() == 'clang', 'fuzz needs clang (CC=clang)')
+  assert(cc.get_id() == 'clang', 'fuzz needs clang (CC=clang-22)')
   add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c')
 endif
 
@@ -37,7 +41,7 @@ endif
 whole_objects = []
 optimizing_link = []
 if cc.get_id() == 'gcc' and get_option('b_sanitize') == 'none' and get_option('optimization') in ['2', '3']
-  # without the last one gcc 12 takes it for granted that a call which waits for another thread changes no variable
+  # without the last one gcc may assume that a call which waits for another thread changes no variable
   whole_objects = ['-flto', '-ffat-lto-objects', '-fno-ipa-reference']
   add_project_link_arguments('-fno-lto', language: 'c')
   optimizing_link = ['-flto', '-flto=auto'] # the first takes -fno-lto back
@@ -66,7 +70,6 @@ foreach folder : ['crypto', 'dataplane', 'replication', 'storage', 'client', 'no
   endif
 endforeach
 
-# An option, because meson before 1.7 builds every test that it knows by default.
 if with_tests
   cmocka_dep = dependency('cmocka')
   subdir('tests')

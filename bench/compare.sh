@@ -9,6 +9,8 @@
 # Usage: bench/compare.sh [options]; --help lists them.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+# shellcheck source=tools/env.sh
+. tools/env.sh
 build=${LEAT_COMPARE_BUILD:-build-compare}
 
 if [[ " $* " != *" --help "* && " $* " != *" -h "* ]]; then

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Creates a database in leat-sql, then inserts and queries from several threads. Kill a node while it runs.
 

@@ -76,6 +76,7 @@ mmdebstrap --quiet --mode=root --variant=minbase --include=ca-certificates,sudo 
 if compgen -G '/usr/local/share/ca-certificates/*.crt' >/dev/null; then # a local package mirror may need them
   cp /usr/local/share/ca-certificates/*.crt "$system/usr/local/share/ca-certificates"
   chroot "$system" update-ca-certificates >/dev/null
+  printf '[global]\ncert = /etc/ssl/certs/ca-certificates.crt\n' >"$system/etc/pip.conf"
 fi
 mkdir "$system/leat"
 if git rev-parse --git-dir >/dev/null 2>&1; then git ls-files -z; else find . -type f -not -path './build*' -print0; fi |
@@ -158,8 +159,8 @@ try_packages() {
   without_network 'leat cluster up --sql --kv --kafka --grpc && leat health && leat cluster down --purge'
   apt_install './dist/*.deb' gcc libc6-dev pkgconf
   inside "cc -D_GNU_SOURCE -o /tmp/tally tests/apps/service/tally*.c \$(pkg-config --cflags --libs leat-service)"
-  apt_install python3-venv python3-dev
-  inside 'python3 -m venv ~/leat-venv && . ~/leat-venv/bin/activate && pip install --quiet ./bindings/python'
+  apt_install python3-venv
+  inside "\$(tools/toolchain.sh python)/bin/python3.15 -m venv ~/leat-venv && ~/leat-venv/bin/pip install -q ./bindings/python"
   without_network '. ~/leat-venv/bin/activate && LEAT_SOURCE=/leat python3 tests/guide/test_guide.py start/order-book'
 }
 

@@ -148,13 +148,15 @@ make_build() {
 
 # Uses $LEAT_BUILD, or the user's own build in build/. Otherwise it makes a quicker one, which tools/test.sh continues.
 find_build() {
-  step='building'
   local ready=true program options=() shared=$root/build-test/plain
   build=$shared
   [ ! -f "$root/build/build.ninja" ] || build=$root/build
   build=$(realpath -ms "${LEAT_BUILD:-$build}")
   for program in "${programs[@]::3}"; do [ -x "$build/$program" ] || ready=false; done
   if $ready && { [ -n "${LEAT_BUILD:-}" ] || [ ! -w "$build" ]; }; then return 0; fi
+  step='installing what is missing'
+  "$root/tools/deps.sh" || { said=true; exit 1; } # it said what to do
+  step='building'
   if ! $ready && [ ! -w "$build" ] && { [ -e "$build" ] || ! mkdir -p "$build" 2>/dev/null; }; then
     [ -z "${LEAT_BUILD:-}" ] || fail "$build holds no build and cannot be written: name another in LEAT_BUILD"
     build=$work-build
@@ -162,7 +164,7 @@ find_build() {
   fi
   $ready || say "building in $build"
   # The tests make warnings fatal, and can reuse only objects that were compiled in the same way.
-  [ -f "$build/build.ninja" ] || options=(-Dlto=false -Dwerror=true)
+  is_configured "$build" || options=(-Dlto=false -Dwerror=true)
   make_build "${options[@]}" || {
     grep -q '\[-Werror\|treated as errors' "$work/build.log" &&
       say 'this compiler has warnings; building again without -Werror' &&
@@ -181,8 +183,6 @@ unshare=(unshare --mount --net)
 [ "$(id -u)" -eq 0 ] || unshare+=(--user --map-root-user)
 if [ -z "$work" ]; then
   check_host
-  step='installing what is missing'
-  "$root/tools/deps.sh" || { said=true; exit 1; } # it said what to do
   find_build
 else
   build=$LEAT_DEMO_BUILD made_build=${LEAT_DEMO_MADE_BUILD:-}

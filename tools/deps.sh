@@ -1,55 +1,56 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs what Leat builds and runs with from Debian's packages, if anything is missing. Root or
-# sudo is needed only then. Usage: tools/deps.sh [--check] [--first-tests | --tests | --all-tests] [--compare]
-# [--package] [--soak] [--also=PACKAGE]
-# The services of the packages that it installs are left stopped and disabled.
+# Installs what Leat builds and runs with, if anything is missing: Debian's packages, which need root or sudo, and
+# then the virtual environment with the compilers that Debian lacks (venv.sh). `. tools/env.sh` puts that on the PATH.
+# Usage: tools/deps.sh [--check | --only-debian] [--first-tests | --tests | --all-tests] [--compare] [--package] [--soak]
+# [--also=PACKAGE]
+# --check only names the missing packages of Debian. The services of new packages are left stopped and disabled.
 set -euo pipefail
-"$(dirname "$0")/platform.sh"
+here=$(dirname "$0")
+"$here/platform.sh"
 
-packages=(gcc g++ meson ninja-build pkg-config libdpdk-dev liburing-dev libisal-dev libxxhash-dev libyaml-dev
+packages=(gcc g++ make ninja-build pkg-config libdpdk-dev liburing-dev libisal-dev libxxhash-dev libyaml-dev
   libcjson-dev libbpf-dev libxdp-dev libnuma-dev libbsd-dev libmicrohttpd-dev libncurses-dev libsystemd-dev
   libuv1-dev libsqlite3-dev libssl-dev libipsec-mb-dev libgmp-dev libpcre2-dev liblua5.1-0-dev
   libnghttp2-dev libprotobuf-c-dev protobuf-c-compiler
-  libcurl4-openssl-dev libexpat1-dev iproute2 util-linux scdoc python3 tzdata)
+  libcurl4-openssl-dev libexpat1-dev iproute2 util-linux scdoc python3-venv ca-certificates tzdata)
 packages+=(liblz4-dev libsnappy-dev libzstd-dev zlib1g-dev uthash-dev) # for libleat and leat-kafka
 # --first-tests: what tools/test.sh needs. --tests: what .ci/run needs. --all-tests: what every stage needs.
 first_test_packages=(libcmocka-dev kcat mariadb-client redis-tools)
-test_packages=("${first_test_packages[@]}" ccache git clang-format clang-tidy flake8 mypy shellcheck abigail-tools
-  e2fsprogs xfsprogs nftables strace valgrind prometheus openssl python3-redis
-  libhiredis-dev mariadb-server-core python3-pymysql python3-cryptography
-  python3-confluent-kafka python3-grpcio python3-protobuf python3-h2 protobuf-compiler systemd mkdocs eslint)
+test_packages=("${first_test_packages[@]}" ccache git clang-format-22 clang-tidy-22 shellcheck abigail-tools
+  e2fsprogs xfsprogs nftables strace valgrind prometheus openssl libhiredis-dev mariadb-server-core protobuf-compiler
+  systemd eslint)
 test_packages+=(ansible-lint yamllint checkstyle cppcheck php-codesniffer libxml2-utils tidy sassc) # for lint.py
-test_packages+=(cmake python3-dev python3-venv maven) # for the bindings; toolchain.sh installs their compilers
-all_test_packages=(clang libclang-rt-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
-  sysbench default-jdk-headless maven python3-pip ansible-core mmdebstrap debian-archive-keyring
-  libhdrhistogram-java libmariadb-dev nodejs redis-server
+test_packages+=(meson) # for the previous release
+test_packages+=(python3-confluent-kafka) # leat-kafka-compare is packaged, so it runs on Debian's Python
+all_test_packages=(clang-22 libclang-rt-22-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
+  sysbench ansible-core mmdebstrap debian-archive-keyring libhdrhistogram-java libmariadb-dev redis-server
   php-cli php-mysql php-redis php-illuminate-cache php-illuminate-redis)
-compare_packages=(g++ libuv1-dev libraft-dev libnats-dev nats-server etcd-server redis-server libhiredis-dev
+compare_packages=(libuv1-dev libraft-dev libnats-dev nats-server etcd-server redis-server libhiredis-dev
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc mariadb-server galera-4 rsync lsof sysbench
-  redis-tools maven default-jdk-headless iproute2 nftables)
-package_packages=(build-essential debhelper lintian default-jdk-headless)
+  redis-tools iproute2 nftables)
+package_packages=(build-essential debhelper lintian)
 soak_packages=(mmdebstrap debian-archive-keyring)
+test_toolchains=(go java maven rust cmake mysql)
 
-# libleat-jni needs the header jni.h, which every JDK has.
-command -v javac >/dev/null || packages+=(default-jdk-headless)
-# The packages of nodejs that do not come from Debian include npm, and conflict with Debian's.
-command -v npm >/dev/null || all_test_packages+=(npm)
-
-check_only=false
+check_only=false only_debian=false modules=() toolchains=()
 for argument in "$@"; do
   case $argument in
-    --check) check_only=true ;;
+    --check) check_only=true only_debian=true ;;
+    --only-debian) only_debian=true ;;
     --first-tests) packages+=("${first_test_packages[@]}") ;;
-    --tests) packages+=("${test_packages[@]}") ;;
-    --all-tests) packages+=("${test_packages[@]}" "${all_test_packages[@]}" "${package_packages[@]}") ;;
-    --compare) packages+=("${compare_packages[@]}") ;;
+    --tests) packages+=("${test_packages[@]}") modules=(--tests) toolchains+=("${test_toolchains[@]}") ;;
+    --all-tests)
+      packages+=("${test_packages[@]}" "${all_test_packages[@]}" "${package_packages[@]}")
+      modules=(--tests) toolchains+=("${test_toolchains[@]}" node python3.14 s3) ;;
+    --compare) packages+=("${compare_packages[@]}") modules=(--tests) toolchains+=(java maven) ;;
     --package) packages+=("${package_packages[@]}") ;;
     --soak) packages+=("${soak_packages[@]}") ;;
     --also=*) packages+=("${argument#*=}") ;;
     *) echo "deps.sh: unknown option $argument" >&2; exit 2 ;;
   esac
 done
+complete_venv() { $only_debian || "$here/venv.sh" "${modules[@]}" "${toolchains[@]}"; }
 
 system=$(sed -n 's/^PRETTY_NAME=//p' /etc/os-release 2>/dev/null | tr -d '"' || true)
 if ! command -v apt-get >/dev/null || ! command -v dpkg-query >/dev/null; then
@@ -58,7 +59,7 @@ if ! command -v apt-get >/dev/null || ! command -v dpkg-query >/dev/null; then
     exit 0
   fi
   echo "deps.sh: ${system:-this system} has no apt, and Leat is tested only on Debian 12 and 13. Use the Containerfile," \
-    "or install DPDK 22.11 or later and your equivalents of these packages: ${packages[*]}" >&2
+    "or install GCC 16, meson 1.13, DPDK 22.11 or later and your equivalents of these packages: ${packages[*]}" >&2
   exit 1
 fi
 
@@ -67,7 +68,10 @@ for package in "${packages[@]}"; do
   [ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null || true)" = installed ] ||
     missing+=("$package")
 done
-[ ${#missing[@]} -eq 0 ] && exit 0
+if [ ${#missing[@]} -eq 0 ]; then
+  complete_venv
+  exit
+fi
 
 if $check_only; then
   echo "missing packages: ${missing[*]}" >&2
@@ -114,3 +118,4 @@ said+=$'\n'$("${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
     "sources, then run: apt-get install ${missing[*]}" >&2
   exit 1
 }
+complete_venv

@@ -23,7 +23,7 @@ from functools import partial
 from pathlib import Path
 
 from changes import GitError, git, last_release
-from lint_cache import WITHOUT_ANALYZER, TidyCache, cached_findings, mypy_findings
+from lint_cache import CLANG_TIDY, WITHOUT_ANALYZER, TidyCache, cached_findings, mypy_findings
 from lint_rules import CHECKED_ELSEWHERE, LINTERS, NOT_SOURCE, claims, matches, typed_name
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -111,7 +111,7 @@ def compiler_flags(build: Path) -> dict[Path, list[str]]:
         words = shlex.split(command) if re.search(r"""['"\\]""", command) else command.split()  # shlex is slow
         kept = []
         for before, word in zip(words, words[1:]):
-            if folder := re.fullmatch("(-I|-isystem)(.+)", word):
+            if folder := re.fullmatch("(-I|-isystem|--embed-dir=)(.+)", word):
                 kept.append(f"{folder[1]}{os.path.normpath(build / folder[2])}")
             elif word.startswith(("-D", "-std=", "-march=", "-include")) or before == "-include":
                 kept.append(word)
@@ -128,14 +128,14 @@ def clang_tidy_commands(files: list[Path], build: Path, unanalyzed: set[Path]) -
                                  if word.startswith("-I")))
     commands = []
     for file in files:
-        neighbour = next((flags[path] for path in flags if path.parent == file.parent), ["-std=c2x", "-D_GNU_SOURCE"])
+        neighbour = next((flags[path] for path in flags if path.parent == file.parent), ["-std=c23", "-D_GNU_SOURCE"])
         if file.is_relative_to("bindings/python"):
             neighbour = [f"-isystem{sysconfig.get_path('include')}"]
-        language = ["-xc++", "-std=c++2b"] if file.suffix in (".cpp", ".hpp") else ["-xc"]
+        language = ["-xc++", "-std=c++23"] if file.suffix in (".cpp", ".hpp") else ["-xc"]
         if len(language) > 1:
             neighbour = []
         checks = [WITHOUT_ANALYZER] if file in unanalyzed else []
-        commands.append(["clang-tidy", str(file), "--quiet", *checks, "--", *language, "-w", *ANALYZER_BUDGET,
+        commands.append([CLANG_TIDY, str(file), "--quiet", *checks, "--", *language, "-w", *ANALYZER_BUDGET,
                          *flags.get(file, neighbour + folders)])
     return commands
 
@@ -146,7 +146,7 @@ def is_test(path: Path) -> bool:
 
 def findings_of(command: list[str]) -> str:
     if not shutil.which(command[0]):
-        return f"{command[0]} is not installed; run tools/deps.sh --tests\n"
+        return f"{command[0]} is not installed; run tools/deps.sh --tests and `. tools/env.sh`\n"
     done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True, check=False)
     return "" if done.returncode == 0 else done.stdout or f"{command[0]} exited with {done.returncode}\n"
@@ -158,7 +158,7 @@ def lint(named: list[Path], build: Path, jobs: int, quick: bool) -> int:
         raise LintError(f"no such file: {' '.join(missing)}")
     files = {file: typed_name(file) for file in named or sorted(everything.keys() - map(Path, exempt.values()))}
     claimed = {name: [file for file in files if claims(linter, files[file])] for name, linter in LINTERS.items()}
-    tidy = TidyCache(ROOT, build) if shutil.which("clang-tidy") else None
+    tidy = TidyCache(ROOT, build) if shutil.which(CLANG_TIDY) else None
 
     def runs_of(name: str, paths: list[Path]) -> Iterator[partial[str]]:
         command = LINTERS[name].command.split()

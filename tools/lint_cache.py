@@ -19,6 +19,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+CLANG_TIDY = "clang-tidy-22"
 WITHOUT_ANALYZER = "--checks=-clang-analyzer-*"
 
 
@@ -78,7 +79,7 @@ class TidyCache:
         self.root = root
         self.places = {"<build>": f"{build}/", "<root>": f"{root}/"}
         self.began = time.time()
-        self.version = version_of("clang-tidy")
+        self.version = version_of(CLANG_TIDY)
 
     def portable(self, text: str) -> str:
         for name, place in self.places.items():

@@ -50,8 +50,8 @@ NOT_SOURCE = (
     "*.md", "*.scd", "*.svg", "*.png", "LICENSE",
     # settings and lists
     "*.txt", "*.json", "*.toml", "*.ini", "*.cfg", "*.lock", "*go.mod", "*go.sum", "*py.typed", "*.clang-format",
-    "*.clang-tidy", ".dockerignore", ".flake8", ".gitattributes", ".gitignore", ".python-version", ".yamllint",
-    "Containerfile",
+    ".clang-format-ignore", "*.clang-tidy", ".dockerignore", ".flake8", ".gitattributes", ".gitignore",
+    ".python-version", ".yamllint", "Containerfile",
     *(f"debian/{name}" for name in ("changelog", "control", "copyright", "rules", "source/format", "*.dirs",
                                     "*.install", "*.logrotate", "*.sysusers", "*.tmpfiles")),
     # the tests' data

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Usage: tools/package.sh [--out DIR] [--version VERSION]
 #
-# Builds Debian packages for this host's distribution, with its own compiler, and checks them with lintian.
+# Builds Debian packages for this host's distribution, with the compiler of the tests, and checks them with lintian.
 #   --out DIR          where the packages go; they replace other versions [dist]
 #   --version VERSION  their version [Leat's, the number of commits and the newest commit]
 set -euo pipefail
@@ -22,7 +22,8 @@ while [ $# -gt 0 ]; do
 done
 
 tools/deps.sh --package
-export PATH=/usr/sbin:/usr/bin:/sbin:/bin # another compiler's libraries would be in no package
+# shellcheck source=tools/env.sh
+. tools/env.sh
 work=$(mktemp -d "${TMPDIR:-/var/tmp}/leat-package-XXXXXX")
 trap 'rm -rf "$work"' EXIT
 mkdir -p "$work/leat" "$out"

@@ -108,7 +108,7 @@ build_all() {
     case $name in
       plain) build plain "${targets[@]}" ;;
       sanitized)
-        build sanitized "${targets[@]}" bench/page.c tests/sim/commit.h
+        build sanitized "${targets[@]}" apps/grpc/descriptors.pb tests/sim/commit.h
         [ -n "${only[*]}" ] || tools/test_plan.py --warnings sanitized "$build_root" ;;
       dassert) configure dassert -Ddassert=true; build dassert "${targets[@]}" ;;
       fuzz) say "building: fuzz"; tests/fuzz/run --build-only --jobs "$(nproc)" --build "$build_root/fuzz" ;;
@@ -132,7 +132,7 @@ if [ $packages = --all-tests ] && ! grep -q faultdisk "$build_root/plain/build.n
   meson setup --reconfigure "$build_root/plain" >"$build_root/plain.setup.log" # libfuse is new
 fi
 if $is_sanitized; then
-  CC='ccache clang' configure sanitized -Doptimization=1 -Ddassert=true \
+  CC='ccache clang-22' configure sanitized -Doptimization=1 -Ddassert=true \
     -Db_sanitize=address,undefined -Db_lundef=false -Dc_args='-gline-tables-only -fno-sanitize-recover=all'
 fi
 if $is_listing; then exec tools/test_run.py --list "${selection[@]}"; fi

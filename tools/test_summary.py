@@ -5,12 +5,10 @@ checked-in list, and what was run with a checked-in list of how much must have b
 A test without TAP output counts as one. A test that printed no result, printed fewer than its plan,
 ended by a signal or a timeout, or exited with an error counts as failed even if every line it did print
 is good. Each group or gate in `must` must have run at least as much as the list of counts says.
-Whoever is not root lacks what says "needs root". A system other than Debian 12 lacks what says
-"needs Debian 12". "needs a toolchain" and "needs io_uring" are excused unless $CI is set.
+Whoever is not root lacks what says "needs root". "needs a toolchain" and "needs io_uring" are excused unless $CI is set.
 Nothing else is excused.
 """
 import os
-import platform
 import re
 
 RESULT = re.compile(r"^(not )?ok\b\s*\d*\s*-?\s*(.*?)\s*(?:#\s*(skip|todo)\b\s*(.*))?$", re.I)
@@ -18,7 +16,6 @@ PLAN = re.compile(r"^1\.\.(\d+)")
 SLOWEST_SHOWN = 10
 NEEDS_ROOT = "needs root"
 NEEDS_OUTSIDE_CI = "needs a toolchain", "needs io_uring"
-NEEDS_DEBIAN_12 = "needs Debian 12"
 
 
 def read_tap(text):
@@ -119,19 +116,12 @@ def read_skips(path):
     return {name.strip(): note.strip() == NEEDS_ROOT for name, _, note in rows if name.strip()}
 
 
-def is_debian_12():
-    release = platform.freedesktop_os_release()
-    return (release["ID"], release.get("VERSION_ID")) == ("debian", "12")
-
-
 def compare_skips(total, expected, is_root):
     """Returns how many tests of each build or gate were left out because they need root."""
     lacking = {}
     for where, name, reason in total.skips:
         if not is_root and (reason.startswith(NEEDS_ROOT) or expected.get(name)):
             lacking[where] = lacking.get(where, 0) + 1
-        elif reason.startswith(NEEDS_DEBIAN_12) and not is_debian_12():
-            continue
         elif reason.startswith(NEEDS_OUTSIDE_CI) and not os.environ.get("CI"):
             continue
         elif expected.get(name, True):

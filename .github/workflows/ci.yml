@@ -20,17 +20,6 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # the linter compares with the last release
-      - uses: mamba-org/setup-micromamba@v2 # for the toolchains that Debian 12 lacks
-        with:
-          init-shell: none
-      - name: Install GCC 16, which builds against Debian's libraries
-        run: |
-          micromamba create --yes --quiet --prefix /opt/gcc --override-channels --channel conda-forge gcc=16 gxx=16
-          for name in cc gcc c++ g++; do
-            printf '#!/bin/sh\nexec /opt/gcc/bin/x86_64-conda-linux-gnu-%s --sysroot=/ "$@"\n' $name \
-              >/usr/local/bin/$name
-            chmod +x /usr/local/bin/$name
-          done
       - uses: actions/cache@v4
         with:
           path: |

@@ -98,7 +98,7 @@ class AeronOnRam(OnRam, Aeron):
         self.signal_all(signal.SIGSTOP)
 
     def signal_all(self, number: int) -> None:
-        for process in (*self.nodes, self.driver):
+        for process in filter(None, (*self.nodes, self.driver)):
             process.send_signal(number)
 
     @contextlib.contextmanager

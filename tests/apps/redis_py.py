@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Debian's redis-py against two gateways. Run by test_kv.py as: /usr/bin/python3 redis_py.py PORT PORT"""
+"""redis-py against two gateways. Run by test_kv.py as: python3 redis_py.py PORT PORT"""
 import sys
 import threading
 

@@ -97,7 +97,7 @@ def stock_clients(ports):
         return done.stdout
     expect(run("redis-cli", "-p", ports[0], "set", "cli", "hello"), "OK\n")
     expect(run("redis-cli", "-3", "-p", ports[1], "get", "cli"), "hello\n")
-    run("/usr/bin/python3", os.path.join(os.path.dirname(os.path.abspath(__file__)), "redis_py.py"), *ports[:2])
+    run(sys.executable, os.path.join(os.path.dirname(os.path.abspath(__file__)), "redis_py.py"), *ports[:2])
     report = run("redis-benchmark", "-p", ports[0], "-t", "ping,set,get,incr,mset", "-n", "1600",
                  "-c", "10", "-P", "16", "--csv")
     expect(len(report.splitlines()), 7)

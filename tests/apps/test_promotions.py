@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Programs find one consistent state after each promotion at a random moment (docs/internals/promotion.md).
 

@@ -23,5 +23,5 @@ def jdk_tool(name="java"):
 
 
 def interpreter(older=None):
-    """The target Python, or an older one such as "python3.14". It lacks Debian's modules."""
+    """The target Python, or an older one such as "python3.14". It lacks the virtual environment's modules."""
     return f"{prefix(older or 'python')}/bin/{older or 'python3.15'}"

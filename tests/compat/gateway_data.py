@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The data of leat-kv, leat-sql and libleat-service in a release's fixture: how it is written, and what it holds.
 
-Each service has commands, then a snapshot that trims them, then more commands. This needs Debian's Python, which
-has PyMySQL.
+Each service has commands, then a snapshot that trims them, then more commands.
 """
 import datetime
 import decimal

@@ -88,7 +88,7 @@ def build():
         check(not older.exists(), "package.sh left an older version")
     if os.geteuid() != 0 or not own_cgroup():
         raise Skip("needs root and cgroup2")
-    dist = os.environ.get("LEAT_TEST_PACKAGES") or str(cached("packages", [installed("/usr/bin/gcc"), *PACKAGED], make))
+    dist = os.environ.get("LEAT_TEST_PACKAGES") or str(cached("packages", [installed("cc"), *PACKAGED], make))
     packages = [glob.glob(f"{dist}/{name}_*.deb")[0] for name in PACKAGES]
     return dist, packages, image_for(packages)
 

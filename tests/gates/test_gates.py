@@ -53,7 +53,7 @@ def quietly(function, *arguments, **options):
 
 # ---- the summary ----
 
-def summary(folder, counts, logs, must=("plain",), skips="", user=0, debian="12", ci="true"):
+def summary(folder, counts, logs, must=("plain",), skips="", user=0, ci="true"):
     """Returns its exit status and output."""
     total = test_summary.Sum()
     for row in sum(logs.values(), []):
@@ -62,7 +62,6 @@ def summary(folder, counts, logs, must=("plain",), skips="", user=0, debian="12"
         with open(os.path.join(folder, name), "w", encoding="utf-8") as file:
             file.write(text)
     with mock.patch("os.geteuid", lambda: user), mock.patch.dict(os.environ, CI=ci), \
-            mock.patch("platform.freedesktop_os_release", lambda: {"ID": "debian", "VERSION_ID": debian}), \
             contextlib.redirect_stdout(io.StringIO()) as out:
         return test_summary.report(total, f"{folder}/skips", f"{folder}/counts", must), out.getvalue()
 
@@ -115,14 +114,6 @@ def summary_sees_a_gate_without_a_number(folder):
     code, out = summary(folder, "plain.subtests 2\n", {BESIDE: [TWO_GOOD], GATE: [record()]},
                         ("plain", "sim-release"))
     check(code == 1 and "failed: sim-release: nothing says how much of it must run" in out, out)
-
-
-def summary_excuses_what_needs_debian_12(folder):
-    for debian, reason, expected in (("13", "needs Debian 12: why", 0), ("12", "needs Debian 12: why", 1),
-                                     ("13", "no time", 1)):
-        test = meson_test("two", f"1..2\nok 1 - a\nok 2 - b # SKIP {reason}\n")
-        code, out = summary(folder, "plain.subtests 1\n", {BESIDE: [test]}, debian=debian)
-        check(code == expected, f"Debian {debian}, {reason}: {out}")
 
 
 def summary_excuses_a_toolchain_outside_ci(folder):
@@ -366,7 +357,7 @@ def the_fault_model_is_what_is_played(_folder):
 def main():
     tests = [summary_adds_all, summary_names_the_slowest_tests, summary_sees_fewer_subtests, summary_sees_fewer_seeds,
              summary_sees_a_gate_that_left_nothing, summary_sees_a_gate_without_a_number, summary_excuses_what_needs_root,
-             summary_excuses_what_needs_debian_12, summary_excuses_a_toolchain_outside_ci, summary_says_why_at_the_end,
+             summary_excuses_a_toolchain_outside_ci, summary_says_why_at_the_end,
              sim_counts, sim_misses_a_row, sim_misses_encryption, sim_misses_tiering,
              sim_sees_a_failed_seed,
          sim_tries_a_failed_seed_first, sim_sees_a_crash, sim_keeps_what_became_smaller,

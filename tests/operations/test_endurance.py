@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Every kind of client together on five encrypted nodes, a client node and a standby, under loss, faults and
 operator actions.
@@ -6,7 +6,7 @@ operator actions.
 Each round runs one action under all loads, audits what they wrote, and deletes it. Between the forced recoveries,
 the first node, its programs and the standby never restart, so their memory and descriptors must level off. So must
 the disk use. One node is always denied io_uring. In every second round, one node is sick too.
-Needs root, and Debian's Python for PyMySQL.
+Needs root.
 """
 import argparse
 import contextlib

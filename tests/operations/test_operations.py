@@ -1,8 +1,8 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Random sequences of operator actions under load. Every success that a command reports must be true.
 
-A seed fixes the actions and their choices, not the timing. Needs root, and Debian's Python for PyMySQL.
+A seed fixes the actions and their choices, not the timing. Needs root.
 """
 import argparse
 import random

@@ -18,18 +18,12 @@ result() { # result NAME OUTPUT: ok when there is none
 }
 failed=0
 echo 1..7
-if [[ $(clang-format --version) =~ version\ ([0-9]+) && ${BASH_REMATCH[1]} != 14 ]]; then
-  number=1
-  echo "ok 1 - clang-format # SKIP needs Debian 12: clang-format ${BASH_REMATCH[1]} formats differently from 14"
-else
-  # The hashes of the files that were clean last time.
-  clean=${XDG_CACHE_HOME:-$HOME/.cache}/leat/lint/format-$(clang-format --version | cat - .clang-format | sha256sum | head -c 16)
-  hashes=$(sha256sum "${sources[@]}")
-  found=$(grep -vxFf <(cat "$clean" 2>/dev/null) <<<"$hashes" | cut -c67- | grep -v tests/format/fields.h |
-    xargs -r clang-format --dry-run -Werror 2>&1)
-  [ -n "$found" ] || { mkdir -p "${clean%/*}" && echo "$hashes" >"$clean"; }
-  result "clang-format" "$found"
-fi
+# The hashes of the files that were clean last time.
+clean=${XDG_CACHE_HOME:-$HOME/.cache}/leat/lint/format-$(clang-format-22 --version | cat - .clang-format{,-ignore} | sha256sum | head -c 16)
+hashes=$(sha256sum "${sources[@]}")
+found=$(grep -vxFf <(cat "$clean" 2>/dev/null) <<<"$hashes" | cut -c67- | xargs -r clang-format-22 --dry-run -Werror 2>&1)
+[ -n "$found" ] || { mkdir -p "${clean%/*}" && echo "$hashes" >"$clean"; }
+result "clang-format" "$found"
 result "every source has an SPDX line" "$(grep -L 'SPDX-License-Identifier: Apache-2.0' "${sources[@]}")"
 result "rte_ headers in the port's files only" \
   "$(grep -lE '#include [<"]rte_' "${sources[@]}" | grep -vE '^dataplane/dpdk/')"

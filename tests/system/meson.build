@@ -17,7 +17,7 @@ topic_programs = [executable('topics', 'programs/topics.c', dependencies: [clien
   executable('group_member', 'programs/group_member.c', dependencies: [client_dep]),
   executable('example_bank', '../../examples/bank.c', dependencies: [client_dep]),
   executable('example_exactly_once', '../../examples/exactly_once.c', dependencies: [client_dep])]
-python = find_program('/usr/bin/python3') # it has Debian's modules
+python = import('python').find_installation() # meson's own, which is that of the virtual environment
 # meson would have malloc write to all that it gives, and thousands of nodes are started: the tests without nodes do that
 system_env = environment({'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'})
 # Nodes sleep when idle (cluster.py), so most files run side by side. Alone: what polls (af_xdp's queues do in the

@@ -11,7 +11,7 @@ from toolchains import MAVEN_PLUGIN, go_tool, interpreter, jdk_tool
 
 CLIENTS = os.path.join(HERE, "clients")
 FRANZ_GO = "github.com/twmb/franz-go@v1.22.6"
-DEBIAN_PYTHON = "/usr/bin/python3"  # leat-kafka-compare uses Debian's confluent-kafka
+DEBIAN_PYTHON = "/usr/bin/python3"  # the package with leat-kafka-compare can depend on no other
 
 
 def java(project="tools"):

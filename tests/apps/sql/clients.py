@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Stock clients for the tests of leat-sql. They need Debian's Python, which has PyMySQL."""
+"""Stock clients for the tests of leat-sql."""
 import ctypes
 import os
 import re

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Runs generated statements in leat-sql and in MySQL. leat-sql must give the same answer, or an error.
 

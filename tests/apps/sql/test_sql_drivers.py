@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """leat-sql with mysql-connector-python, Connector/J and sysbench. The drivers go to a cache outside the tree."""
 import os

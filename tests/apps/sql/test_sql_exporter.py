@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Debian's mysqld_exporter. Its package is unpacked into a cache, because installing it would start a service."""
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """leat-sql under faults. LEAT_SQL_REBUILD_MIB is the size of the database that is rebuilt (50)."""
 import os

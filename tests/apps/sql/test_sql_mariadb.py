@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """leat-sql beside real servers: a long comparison with MySQL, and dumps from and to MariaDB."""
 import os

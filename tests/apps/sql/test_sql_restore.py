@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """A dropped database is restored beside running gateways. LEAT_SQL_RESTORE_MIB is its size (8)."""
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Definitions, generated columns, zero dates and temporary tables of leat-sql."""
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """leat-sql with migration tools and ORMs, unmodified. Each creates a schema, changes it, reflects it and uses it.
 

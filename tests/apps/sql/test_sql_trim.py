@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """A trim that destroys state needs --force, and a gateway that cannot load a database is unhealthy."""
 import os

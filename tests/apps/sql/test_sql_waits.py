@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """How the connections of leat-sql wait for each other, and what they see of each other's commits."""
 import sys

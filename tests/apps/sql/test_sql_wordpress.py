@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Debian's WordPress on leat-sql, through its web pages. Only its configuration file is replaced.
 

@@ -104,7 +104,7 @@ for _ in range(1000):
 
 def flood(cluster):
     node = start(cluster, "{audit: FILE}")
-    subprocess.run([*as_user(OUTSIDER), "/usr/bin/python3", "-c", FLOOD, node.socket], check=True)
+    subprocess.run([*as_user(OUTSIDER), sys.executable, "-c", FLOOD, node.socket], check=True)
     run(node, "tail", code=1, enter=as_user(STRANGER))
     expect(node, uid=STRANGER, action="log read", result="refused")
 
