@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Do not enter logbench/ with subdir(): its build folder would collide with the program build/bench/logbench.
-page = custom_target('page', input: 'logbench/page.html', output: 'page.c', capture: true,
-  command: [find_program('logbench/embed.py'), 'html_page', '@INPUT@'])
-logbench = executable('logbench', page, 'cpu.c', 'logbench/breakdown.c', 'logbench/cluster.c', 'logbench/failover.c',
+logbench = executable('logbench', 'cpu.c', 'logbench/breakdown.c', 'logbench/cluster.c', 'logbench/failover.c',
   'logbench/grow.c', 'logbench/members.c', 'logbench/move.c', 'logbench/rebuild.c', 'logbench/cache.c', 'logbench/tier.c',
   'logbench/many.c', 'logbench/call.c', 'logbench/call_load.c', 'logbench/compare.c', 'logbench/deployed.c',
   'logbench/echo.c', 'logbench/findings.c', 'logbench/hdr.c', 'logbench/input.c', 'logbench/intervals.c',

@@ -10,9 +10,6 @@ leatd = executable('leatd', leatd_sources,
   install: true)
 launch_dep = declare_dependency(include_directories: 'launch',
   link_with: static_library('launch', 'launch/launch.c', dependencies: base_dep))
-top_page = custom_target('top_page', output: 'top_page.c', capture: true,
-  input: ['cli/top/embed.py', 'cli/top/page.html', 'cli/top/page.css', 'cli/top/page.js'],
-  command: [find_program('python3'), '@INPUT@'])
 subdir('cli/standby')
 # Without DPDK's libraries, which would slow each start.
 leat = executable('leat', 'cli/leat.c', standby_sources, standby_promote_sources,
@@ -43,7 +40,7 @@ leat = executable('leat', 'cli/leat.c', standby_sources, standby_promote_sources
   'cli/node/health_compaction.c', 'cli/node/health_text.c', 'cli/node/leat_status.c',
   'cli/top/leat_top.c', 'cli/top/top_collect.c', 'cli/top/top_figures.c', 'cli/top/top_readers.c', 'cli/top/top_rows.c',
   'cli/top/top_snapshot.c', 'cli/top/top_standby.c',
-  'cli/top/top_terminal.c', 'cli/top/top_text.c', 'cli/top/top_web.c', top_page,
+  'cli/top/top_terminal.c', 'cli/top/top_text.c', 'cli/top/top_web.c',
   'cli/offline/leat_offline.c', 'cli/offline/leat_recover.c', 'cli/offline/leat_replica.c',
   'cli/setup/leat_cert.c', 'cli/setup/leat_config.c',
   'cli/cluster/cluster.c', 'cli/cluster/cluster_change.c', 'cli/cluster/cluster_config.c',

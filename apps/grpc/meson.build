@@ -10,8 +10,6 @@ grpc_descriptor_set = custom_target('grpc descriptor set', output: 'descriptors.
   depend_files: ['health.proto', '../../service/remote/leat.proto'],
   command: [find_program('protoc-c'), '--proto_path=@CURRENT_SOURCE_DIR@', '--proto_path=@SOURCE_ROOT@/service/remote',
     '--include_source_info', '--descriptor_set_out=@OUTPUT@', 'leat.proto', 'health.proto'])
-grpc_descriptors = custom_target('grpc descriptors', input: grpc_descriptor_set, output: 'descriptors.h',
-  command: [find_program('embed.sh'), '@INPUT@'], capture: true)
 # The parsers do no I/O. The fuzz target links them alone.
 grpc_core_deps = [gateway_core_dep, apps_crypto_dep, dependency('libprotobuf-c')]
 grpc_core_dep = declare_dependency(include_directories: include_directories('.'), dependencies: grpc_core_deps,
@@ -20,5 +18,5 @@ grpc_core_dep = declare_dependency(include_directories: include_directories('.')
     grpc_reflection_messages, dependencies: grpc_core_deps))
 leat_grpc = executable('leat-grpc', 'main.c', 'call.c', 'client.c', 'health.c', 'logins.c', 'query.c', 'reflection.c',
   'request.c', 'session_stream.c', 'sessions.c', 'shared_output.c', 'shared_slots.c', 'shared_stream.c', 'stream.c',
-  'targets.c', grpc_descriptors,
+  'targets.c', grpc_descriptor_set, c_args: '--embed-dir=apps/grpc',
   include_directories: inc_service_private, dependencies: [grpc_core_dep, gateway_dep, grpc_libraries], install: true)

@@ -10,8 +10,9 @@
 #define FILE_COUNT  2u
 #define PAUSE_BYTES (16u << 10) /* of unsent answers, at which further requests wait */
 
+/* ccache 4.7 notices a change of an embedded file only because this comment names __TIME__. */
 static const uint8_t descriptor_set[] = {
-#include "descriptors.h"
+#embed "descriptors.pb"
 };
 
 static Reflection__Files *encoded;

@@ -15,6 +15,11 @@
 
 #define HTML_PLACE "@RUNS@"
 
+/* ccache 4.7 notices a change of an embedded file only because this comment names __TIME__. */
+static const char html_page[] = {
+#embed "page.html" suffix(, 0)
+};
+
 static struct {
     FILE *file;
     const char *path;

@@ -5,8 +5,6 @@
 #include <cjson/cJSON.h>
 #include <stdbool.h>
 
-extern const char html_page[]; /* page.html, by embed.py */
-
 /* The page is written beside its place and moved there when it is whole; nothing is left of one
  * that is not. Each returns 0, or 1 after a line on stderr. One page at a time; the main thread. */
 int html_begin(const char *path);

@@ -27,13 +27,24 @@ static const char *const headers[][2] = {
     {NULL, NULL},
 };
 
+/* ccache 4.7 notices a change of an embedded file only because this comment names __TIME__. */
+static const unsigned char page_html[] = {
+#embed "page.html" suffix(, 0)
+};
+static const unsigned char page_css[] = {
+#embed "page.css" suffix(, 0)
+};
+static const unsigned char page_js[] = {
+#embed "page.js" suffix(, 0)
+};
+
 static const struct {
     const char *path, *content_type;
     const unsigned char *text;
 } files[] = {
-    {"/", "text/html; charset=utf-8", top_page_html},
-    {"/page.css", "text/css; charset=utf-8", top_page_css},
-    {"/page.js", "text/javascript; charset=utf-8", top_page_js},
+    {"/", "text/html; charset=utf-8", page_html},
+    {"/page.css", "text/css; charset=utf-8", page_css},
+    {"/page.js", "text/javascript; charset=utf-8", page_js},
 };
 
 static bool ipv4_is_loopback(const struct in_addr *address)
