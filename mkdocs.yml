@@ -51,6 +51,7 @@ nav:
       - operate/backup.md
       - operate/standby.md
       - operate/upgrades.md
+      - operate/advisories.md
       - operate/troubleshooting.md
   - Reference:
       - reference/glossary.md
