@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""leat cluster up --sql --kv --kafka --grpc, and the README's commands for them."""
+"""leat cluster up --sql --kv --kafka --grpc, and the manual's commands for them."""
 import contextlib
 import json
 import os
@@ -14,7 +14,7 @@ from gateways import PATIENCE, check, run_tests
 from cluster import LEAT, read_file, skip_unless_root, wait_for
 
 KEEPER = os.path.join(os.path.dirname(LEAT), "..", "apps", "keeper", "leat-keeper")
-README = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "README.md")
+PAGES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "gateways")
 
 
 def call(*words, code=0, **options):
@@ -128,31 +128,31 @@ def kafka_follows(cluster):
         wait_for(lambda: len(partition()["isrs"]) == 2, "two replicas in sync", 30)
 
 
-def readme(cluster, name, ending=""):
+def first_example(cluster, page):
     """In a network namespace, where the default ports are free. Returns the output."""
     skip_unless_root()
-    commands = re.search(rf"```sh {name}\n(.*?)```", read_file(README), re.S)[1]
-    script = f"ip link set lo up\ntrap 'leat cluster down --purge >/dev/null' EXIT\n{commands}{ending}\ntrap - EXIT\n"
+    commands = "\n".join(re.findall(r"^    \$ (.*)", read_file(os.path.join(PAGES, page)).split("\n## ")[0], re.M))
+    script = f"ip link set lo up\ntrap 'leat cluster down --purge >/dev/null' EXIT\n{commands}\n"
     out = call("unshare", "--net", "sh", "-ec", script,
                env={"PATH": f"{os.path.dirname(LEAT)}:/usr/sbin:/usr/bin", "HOME": cluster.dir})
     check(not os.path.exists(os.path.join(cluster.dir, ".local/state/leat/cluster")), "the cluster is left behind")
     return out
 
 
-def readme_sql(cluster):
-    check("\nname\ntea\n" in (out := readme(cluster, "sql")), out)
+def manual_sql(cluster):
+    check((out := first_example(cluster, "sql.md")).endswith("\nid\tnote\n1\thello\n"), out)
 
 
-def readme_kafka(cluster):
-    check("\nhello\n" in (out := readme(cluster, "kafka", "leat cluster down --purge")), out)
+def manual_kafka(cluster):
+    check((out := first_example(cluster, "kafka.md")).endswith("\nhello\nhello\n"), out)
 
 
 TESTS = [("gateways start and stop with their nodes", lifecycle, {"count": 1}),
          ("the survivor of a forced recovery starts with its gateways", recovered, {"count": 1}),
          ("idle gateways and keepers do not read the catalogue", idle, {"count": 1}),
          ("leat-kafka follows leaders and dead nodes", kafka_follows, {"count": 1}),
-         ("the README's SQL commands work", readme_sql, {"count": 1}),
-         ("the README's Kafka commands work", readme_kafka, {"count": 1})]
+         ("the manual's SQL commands work", manual_sql, {"count": 1}),
+         ("the manual's Kafka commands work", manual_kafka, {"count": 1})]
 
 if __name__ == "__main__":
     sys.exit(run_tests(TESTS))

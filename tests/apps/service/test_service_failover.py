@@ -106,7 +106,6 @@ for word in (b"", b"9" * 4301, b"9" * largest, b"-1", b"1/0", b"1_0", b"\xff", b
 
 def the_manuals_counter_survives_its_leader(cluster):
     source, *_, unit = re.findall(r"```python\n(.*?)```", (ROOT / "docs/develop/services.md").read_text(), re.S)
-    check(source in (ROOT / "README.md").read_text(), "the README has another example")
     environment = library_environment() | {"PYTHONPATH": str(built("python"))}
     subprocess.run([sys.executable, "-c", source.split("leat.attach")[0] + unit], env=environment, check=True)
     book = re.search(r"```python book.py\n(.*?)if __name__", (ROOT / "docs/start/order-book.md").read_text(), re.S)[1]
