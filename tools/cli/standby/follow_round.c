@@ -26,7 +26,7 @@ static int stop_for_log(struct follower *follower, const struct standby_log *log
                         log->row.name, what);
 }
 
-static int cut_judge(struct follower *follower, const struct standby_cut *cut)
+static int cut_assess(struct follower *follower, const struct standby_cut *cut)
 {
     const struct standby_cut *stored = follower->stored;
     const struct follow_server *server = &follower->servers[follower->chosen];
@@ -61,7 +61,7 @@ static int cut_judge(struct follower *follower, const struct standby_cut *cut)
 }
 
 /* A log that is copied must end as the cut says. That also covers one that needed no frames. */
-static int chains_judge(struct follower *follower, int rc)
+static int chains_assess(struct follower *follower, int rc)
 {
     for (uint32_t i = 0; i < follower->target->log_count; i++) {
         const struct standby_log *log = &follower->target->logs[i];
@@ -169,9 +169,9 @@ static void space_explain(struct follower *follower)
 
 static int target_copy(struct follower *follower)
 {
-    follow_servers_judge(follower);
+    follow_servers_assess(follower);
     follow_sweep(follower); /* what a trim has overtaken makes room first */
-    int rc = chains_judge(follower, follow_copy(follower));
+    int rc = chains_assess(follower, follow_copy(follower));
     return rc == LEAT_OK ? target_store(follower) : rc;
 }
 
@@ -185,7 +185,7 @@ int follow_round(struct follower *follower)
         return rc;
     struct standby_link *link = &follower->servers[follower->chosen].link;
     follower->state.delay[0] = 0; /* of a server that another one has stood in for */
-    if ((rc = cut_judge(follower, cut)) != LEAT_OK)
+    if ((rc = cut_assess(follower, cut)) != LEAT_OK)
         free(cut);
     else if ((rc = follow_aim(follower, cut)) == LEAT_OK)
         rc = target_copy(follower);
@@ -200,7 +200,7 @@ int follow_round(struct follower *follower)
     if (rc != LEAT_OK)
         return rc;
     follower->state.delay[0] = 0;
-    follow_servers_judge(follower);
+    follow_servers_assess(follower);
     follow_sweep(follower);
     return LEAT_OK;
 }

@@ -42,8 +42,8 @@ static bool has_removed(const struct standby_cut *cut, uint32_t node_id)
 }
 
 /* SB11. A removal counts from the first cut that has it, before that cut's frames are copied. */
-static int server_judge(const struct follower *follower, const struct standby_cut *cut,
-                        struct follow_server *server)
+static int server_assess(const struct follower *follower, const struct standby_cut *cut,
+                         struct follow_server *server)
 {
     const struct standby_node *node = cut ? standby_cut_node(cut, server->node_id) : NULL;
     if (has_removed(cut, server->node_id) || has_removed(follower->target, server->node_id))
@@ -84,7 +84,7 @@ static int server_connect(struct follower *follower, struct follow_server *serve
         return standby_fail(link->error, LEAT_EPERM,
                             "it does not allow this host: add node %u to its --allow",
                             follower->config->node_id);
-    if ((rc = server_judge(follower, follower->stored, server)) != LEAT_OK ||
+    if ((rc = server_assess(follower, follower->stored, server)) != LEAT_OK ||
         (rc = standby_link_secure(link, follower->config, true, server->node_id,
                                   serial_min_of(follower, server))) != LEAT_OK ||
         (rc = standby_link_receive(link, true, &message)) != LEAT_OK)
@@ -137,12 +137,12 @@ int follow_server_open(struct follower *follower, struct follow_server *server)
     return rc == LEAT_OK ? rc : follow_server_fail(follower, server, rc);
 }
 
-void follow_servers_judge(struct follower *follower)
+void follow_servers_assess(struct follower *follower)
 {
     for (uint32_t i = 0; i < follower->server_count; i++) {
         struct follow_server *server = &follower->servers[i];
         if (server->link.socket >= 0 &&
-            (server_judge(follower, follower->stored, server) != LEAT_OK ||
+            (server_assess(follower, follower->stored, server) != LEAT_OK ||
              leat_tls_peer_serial(server->link.tls) < serial_min_of(follower, server)))
             standby_link_close(&server->link);
     }
@@ -153,7 +153,8 @@ void follow_servers_forget(struct follower *follower)
     for (uint32_t i = 0; i < follower->server_count; i++) {
         struct follow_server *server = &follower->servers[i];
         /* A host that has lost power does not close its link. */
-        if (server_is_linked(server) && server_judge(follower, follower->target, server) != LEAT_OK)
+        if (server_is_linked(server) &&
+            server_assess(follower, follower->target, server) != LEAT_OK)
             standby_link_close(&server->link);
         if (server->link.socket < 0)
             server->node_id = 0;

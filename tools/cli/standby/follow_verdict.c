@@ -2,7 +2,7 @@
  *
  * Keeps the facts of the follower's verdict up to date, and shows it in /health, in the metrics and
  * in the log (SB13). The metrics' thread reads only `shown` and the follower's atomic counters. It
- * judges at each request, so the cut ages although the follower hangs. See follower.h.
+ * assesses at each request, so the cut ages although the follower hangs. See follower.h.
  */
 #include <pthread.h>
 #include <string.h>
@@ -79,7 +79,7 @@ static void faults_tell(void)
 {
     static bool is_told[STANDBY_FAULT_COUNT];
     struct standby_verdict verdict;
-    standby_judge(&figures.facts, &verdict);
+    standby_assess(&figures.facts, &verdict);
     for (unsigned fault = STANDBY_FAULT_HOST; fault <= STANDBY_FAULT_DAMAGE; fault++) {
         bool is_found = verdict.faults[fault].error != LEAT_OK;
         if (is_found && !is_told[fault])
@@ -112,13 +112,13 @@ void follow_publish(struct follower *follower)
 
 /* ---- the metrics' thread ---- */
 
-static void shown_judge(struct figures *ret_figures, struct standby_verdict *ret_verdict)
+static void shown_assess(struct figures *ret_figures, struct standby_verdict *ret_verdict)
 {
     pthread_mutex_lock(&shown_lock);
     *ret_figures = shown;
     pthread_mutex_unlock(&shown_lock);
     ret_figures->facts.now_ns = leat_now_ns(CLOCK_REALTIME);
-    standby_judge(&ret_figures->facts, ret_verdict);
+    standby_assess(&ret_figures->facts, ret_verdict);
 }
 
 static void verdict_write(const struct standby_verdict *verdict, FILE *out)
@@ -141,7 +141,7 @@ bool follow_metrics_write(const void *context, FILE *out)
     const char *prefix = "leat_standby";
     struct figures own;
     struct standby_verdict verdict;
-    shown_judge(&own, &verdict);
+    shown_assess(&own, &verdict);
     uint64_t age_ns = own.facts.cut.error == LEAT_OK
                           ? verdict.age_ns
                           : larger(own.facts.now_ns, own.began_ns) - own.began_ns;
@@ -168,7 +168,7 @@ bool follow_health_write(const void *context, FILE *out)
     struct figures own;
     struct standby_verdict verdict;
     (void)context;
-    shown_judge(&own, &verdict);
+    shown_assess(&own, &verdict);
     for (unsigned fault = 0; fault < STANDBY_FAULT_COUNT; fault++) {
         if (verdict.faults[fault].error != LEAT_OK)
             (void)fprintf(out, "%s: %s\n", standby_fault_name(fault), verdict.faults[fault].text);

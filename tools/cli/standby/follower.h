@@ -104,7 +104,7 @@ int follow_server_open(struct follower *follower, struct follow_server *server);
 /* Closes a link that has failed, and reports its line. */
 int follow_server_fail(struct follower *follower, struct follow_server *server, int rc);
 /* Closes the links to servers that the stored cut or the target has removed or revoked. */
-void follow_servers_judge(struct follower *follower);
+void follow_servers_assess(struct follower *follower);
 /* For when no server has given a log. An address may belong to another node by now, so the next
  * attempt also asks each server that has no link (SB12). */
 void follow_servers_forget(struct follower *follower);

@@ -69,7 +69,7 @@ static void warning_add(cJSON *warnings, uint32_t node_id, const char *text)
 }
 
 /* --allow may also list hosts that follow another host. They count only while nobody follows. */
-static void rows_judge(cJSON *warnings, const struct standby_presence *rows, size_t count)
+static void rows_assess(cJSON *warnings, const struct standby_presence *rows, size_t count)
 {
     char text[256], time[32];
     bool any_has_followed = false;
@@ -98,7 +98,7 @@ void standby_presence_warn(cJSON *warnings, const cJSON *view)
                         : -1;
     close(server);
     if (bytes > 0)
-        rows_judge(warnings, rows, (size_t)bytes / sizeof(rows[0]));
+        rows_assess(warnings, rows, (size_t)bytes / sizeof(rows[0]));
     else
         warning_add(warnings, (uint32_t)node_id,
                     "leat standby serve on this host does not answer: restart it");

@@ -62,7 +62,7 @@ struct promoting {
     const char *from;  /* NULL: the cut's */
 };
 
-/* Loads the cut, and judges it as leat standby status does (SB13). Any byte may have been damaged
+/* Loads the cut, and assesses it as leat standby status does (SB13). Any byte may have been damaged
  * since the scrub has read it. */
 static void verdict_find(struct promoting *promoting)
 {
@@ -72,7 +72,7 @@ static void verdict_find(struct promoting *promoting)
                                           &promoting->facts, &unread_bytes);
     if (promoting->drill) /* it frees nothing of a round */
         promoting->facts.room.spare_bytes = 0;
-    standby_judge(&promoting->facts, &promoting->verdict);
+    standby_assess(&promoting->facts, &promoting->verdict);
 }
 
 static int verdict_obey(struct promoting *promoting)

@@ -112,7 +112,7 @@ static void *probe_run(void *context)
     return NULL;
 }
 
-static int probes_judge(const struct probe *probes, unsigned count, bool is_late, char *error)
+static int probes_assess(const struct probe *probes, unsigned count, bool is_late, char *error)
 {
     const char *doubt = NULL, *doubted = NULL;
     bool is_pending = false;
@@ -159,7 +159,7 @@ int promote_probe(const char *list, char *error)
     }
     const uint64_t late_ns = standby_now_ns() + LOOKUP_NS;
     int rc;
-    while ((rc = probes_judge(probes, count, standby_now_ns() >= late_ns, error)) == LEAT_EAGAIN)
+    while ((rc = probes_assess(probes, count, standby_now_ns() >= late_ns, error)) == LEAT_EAGAIN)
         usleep(POLL_US);
     return rc;
 }

@@ -171,7 +171,7 @@ static uint64_t pause_choose(void)
 /* ---- attempts ---- */
 
 /* SB1: one log without a row spoils the cut. */
-static int attempt_judge(struct standby_session *session, int rc)
+static int attempt_assess(struct standby_session *session, int rc)
 {
     if (rc == LEAT_OK && taker.catalogue.feature_level < LEAT_FEATURE_LEVEL_TOPICS)
         return standby_fail(session->error, LEAT_EVERSION,
@@ -212,7 +212,7 @@ static int attempt_make(struct standby_session *session)
     int rc = cut_take(&taker.cut, (uint32_t)pause_ns);
     uint64_t now_ns = standby_now_ns();
     taker.next_ns = now_ns + 4 * least(now_ns - began_ns, pause_ns + COLLECT_NS);
-    rc = attempt_judge(session, rc);
+    rc = attempt_assess(session, rc);
     taker.has_failed = rc == LEAT_EAGAIN;
     standby_cuts.attempts++;
     standby_cuts.failures += rc != LEAT_OK;

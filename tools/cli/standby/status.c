@@ -212,7 +212,7 @@ static int status_show(const struct cli_common *common, const struct leat_config
     status->cut = standby_facts_gather(config, &status->directory, STANDBY_QUICK_BYTES,
                                        &status->facts, &status->unread_bytes);
     standby_unpin(&status->directory);
-    standby_judge(&status->facts, &status->verdict);
+    standby_assess(&status->facts, &status->verdict);
     if (common->json)
         status_put(status);
     else

@@ -23,7 +23,7 @@ const char *standby_fault_name(enum standby_fault fault)
     return names[fault];
 }
 
-static void room_judge(const struct standby_room *room, struct standby_finding *fault)
+static void room_assess(const struct standby_room *room, struct standby_finding *fault)
 {
     const char *advice =
         !room->can_link ? ", or keep the standby's directory on the same file system"
@@ -37,7 +37,7 @@ static void room_judge(const struct standby_room *room, struct standby_finding *
              (room->need_bytes + MIB - 1) / MIB, room->place, room->free_bytes / MIB, advice);
 }
 
-static void damage_judge(const struct standby_facts *facts, struct standby_finding *fault)
+static void damage_assess(const struct standby_facts *facts, struct standby_finding *fault)
 {
     const char *advice = facts->has_damaged_catalogue
                              ? "No node can start without log 0: promote the other hosts"
@@ -57,7 +57,7 @@ static void damage_judge(const struct standby_facts *facts, struct standby_findi
 
 /* A handshake with the followed host is the only proof of trust that one host can have. Hosts that
  * all get a new CA after a disaster lack it, so leat recover has the last word (trust.h). */
-static void trust_judge(const struct standby_facts *facts, struct standby_finding *fault)
+static void trust_assess(const struct standby_facts *facts, struct standby_finding *fault)
 {
     if (facts->state.error == LEAT_EPERM)
         FIND(fault, LEAT_EPERM, "this host and one that it follows refuse each other: %s",
@@ -68,7 +68,7 @@ static void trust_judge(const struct standby_facts *facts, struct standby_findin
              "CA, and restart the follower if their paths have changed");
 }
 
-static void following_judge(const struct standby_facts *facts, struct standby_verdict *verdict)
+static void following_assess(const struct standby_facts *facts, struct standby_verdict *verdict)
 {
     const char *delay = facts->state.delay;
     if (!facts->is_following)
@@ -103,18 +103,18 @@ static void faults_sum_up(const struct standby_facts *facts, struct standby_verd
                                                          !facts->has_damaged_catalogue);
 }
 
-void standby_judge(const struct standby_facts *facts, struct standby_verdict *ret_verdict)
+void standby_assess(const struct standby_facts *facts, struct standby_verdict *ret_verdict)
 {
     struct standby_finding *faults = ret_verdict->faults;
     *ret_verdict = (struct standby_verdict){.faults[STANDBY_FAULT_NO_CUT] = facts->cut};
     if (facts->cut.error == LEAT_OK) {
         ret_verdict->age_ns = larger(facts->now_ns, facts->taken_ns) - facts->taken_ns;
         faults[STANDBY_FAULT_HOST] = facts->host;
-        room_judge(&facts->room, &faults[STANDBY_FAULT_ROOM]);
-        damage_judge(facts, &faults[STANDBY_FAULT_DAMAGE]);
+        room_assess(&facts->room, &faults[STANDBY_FAULT_ROOM]);
+        damage_assess(facts, &faults[STANDBY_FAULT_DAMAGE]);
     }
-    trust_judge(facts, &faults[STANDBY_FAULT_TRUST]);
-    following_judge(facts, ret_verdict);
+    trust_assess(facts, &faults[STANDBY_FAULT_TRUST]);
+    following_assess(facts, ret_verdict);
     faults_sum_up(facts, ret_verdict);
 }
 

@@ -56,7 +56,7 @@ struct standby_verdict {
     struct standby_finding faults[STANDBY_FAULT_COUNT];
 };
 
-void standby_judge(const struct standby_facts *facts, struct standby_verdict *ret_verdict);
+void standby_assess(const struct standby_facts *facts, struct standby_verdict *ret_verdict);
 /* The gravest. NULL: the host is ready. */
 const struct standby_finding *standby_verdict_fault(const struct standby_verdict *verdict);
 /* As in JSON and in the metrics. */
