@@ -31,7 +31,7 @@
  *   restore_consumers.c  leat restore: consumers that the cluster has already
  *
  * Functions that return an int return CLI_OK, or an exit code after they printed the error.
- * One thread. Tests: tests/system/test_backup*.py, tests/apps/test_restore_services.py.
+ * One thread. Tests: tests/system/backup/, tests/apps/test_service_backup.py.
  */
 #ifndef LEAT_TOOLS_BACKUP_H
 #define LEAT_TOOLS_BACKUP_H
