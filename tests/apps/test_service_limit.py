@@ -55,6 +55,19 @@ def gateways_are_protected(cluster: Cluster) -> None:
     run(node, "log", "configure", "default", "--retention-age", "1h")
 
 
+def unannounced_upgrade(cluster: Cluster) -> None:
+    """The gateway's user may only read gateway-users."""
+    skip_unless_root()
+    os.chmod(cluster.dir, 0o777)
+    Gateway(node := cluster.start(), "kv").start().stop()
+    run(node, "log", "allow", "gateway-users", f"user:{USER}:read")
+    run(node, "log", "allow", "kv", f"user:{USER}:admin")
+    gateway = Gateway(node, "kv")
+    gateway.enter = AS_USER
+    client = Client(gateway.start().port)
+    expect([client("SADD", "set", 1), client.info("leat_keyspace_version")], [1, 4])
+
+
 def within_a_quota(cluster: Cluster) -> None:
     skip_unless_root()
     os.chmod(cluster.dir, 0o777)
@@ -84,5 +97,7 @@ if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("a retention destroys no state, whenever it is set", retention_destroys_nothing, settings(1) | SIZES),
         ("the gateways' logs are protected, and no other log", gateways_are_protected, settings(1) | SIZES),
+        ("an ordinary user's gateway upgrades its keyspace", unannounced_upgrade,
+         settings(1, more=f"clients: {{uids: [{USER}]}}\n") | SIZES),
         ("an ordinary user runs a service within quotas.disk", within_a_quota,
          settings(1, more=f"clients: {{uids: [{USER}]}}\nquotas: {{disk: 64MiB}}\n") | SIZES)]))

@@ -8,14 +8,14 @@
  *
  * A new keyspace and one of an earlier release can evict any key and repeat tokens. So a write
  * first upgrades it, with records that release 0.6.0 applies alike. That follows a barrier, because
- * another gateway may have just done it. The version must be announced before it is written,
- * because gateways before 0.6 would otherwise ignore it.
+ * another gateway may have just done it. The version is announced first, which stops a forgotten
+ * gateway that would ignore it. A user who may not append to gateway-users skips that.
  */
 #include "server/kv.h"
 
 #define LOOK_MS 50u
 
-static bool has_held;
+static bool has_held, skips_announcement;
 static uint64_t looked_ms;
 
 static bool is_upgraded(void)
@@ -32,10 +32,9 @@ static void on_synced(void *user, int error)
 
 static void on_announced(void *user, int error)
 {
-    if (error == LEAT_EACCESS || error == LEAT_EPERM)
-        gateway_say("this user may not append to the log gateway-users, as the keyspace's upgrade "
-                    "must: send LEAT.UPGRADE to a leat-kv that runs as the node's user");
-    on_synced(user, error);
+    bool is_denied = error == LEAT_EACCESS || error == LEAT_EPERM;
+    skips_announcement |= is_denied;
+    on_synced(user, is_denied ? LEAT_OK : error);
 }
 
 static enum gate health_await(struct session *session, unsigned needs)
@@ -59,7 +58,8 @@ static enum gate health_await(struct session *session, unsigned needs)
 static bool upgrade_step(struct session *session)
 {
     bool has_version = kv.store->head.version == STORE_VERSION;
-    if (session->sync == SYNC_PASSED && !has_version && !gateway_is_announced()) {
+    if (session->sync == SYNC_PASSED && !has_version && !gateway_is_announced() &&
+        !skips_announcement) {
         int rc = gateway_announce(on_announced, session);
         session->sync = SYNC_ASKED;
         if (rc != LEAT_OK)
