@@ -114,7 +114,7 @@ func (d *dispatcher) offer(c *Caller, flags C.uint32_t, command []byte, deadline
 	case number == C.LEAT_ENOSESSION:
 		return nil, &Error{Code: ErrSessionEnded, text: "the session has ended"}
 	case number == C.LEAT_EVERSION:
-		return nil, &Error{Code: Code(number), text: "a deadline needs the service's format 2: see 'leat service upgrade'"}
+		return nil, &Error{Code: Code(number), text: "a deadline needs the service's format 2: see 'leat service info'"}
 	case number == C.LEAT_EINVAL && d.options.QueriesOnly:
 		return nil, invalid("this caller is only for queries")
 	case number < 0:

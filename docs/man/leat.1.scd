@@ -373,10 +373,9 @@ a topic: run it again.
 
 service-operations.md has the procedures.
 
-*service create* _NAME_ [_SETTING_]... [*--replicas* _N_] [*--segment* _SIZE_] [*--arena* _SIZE_] [*--allow* _GRANT_,...] [*--format* _N_] [*--timeout* _TIME_]
+*service create* _NAME_ [_SETTING_]... [*--replicas* _N_] [*--segment* _SIZE_] [*--arena* _SIZE_] [*--allow* _GRANT_,...] [*--timeout* _TIME_]
 	Creates the topics _NAME_.in, _NAME_.out, _NAME_.snap and _NAME_.ctl. The commands and the
 	output have segments of 16MiB, and arenas of four segments.
-	At feature level 7 the service has format 2. *--format 1* admits processes of release 0.4.
 
 *service configure* _NAME_ _SETTING_...
 	*--retention-bytes* and *--retention-age* limit the commands, as far as snapshots allow.
@@ -402,7 +401,7 @@ service-operations.md has the procedures.
 	served_commands and rejections since a process serves, and for the last 10 s commands_per_second,
 	rejections_per_second, latency_p50_ns, latency_p99_ns, latency_max_ns, handler_ns and
 	busy_percent. _saturated_ is true from 90% on. A latency runs from a command's arrival at the
-	leader until a process has its reply. The figures need format 2, and processes of release 0.6.
+	leader until a process has its reply.
 
 *service call* _NAME_ [_COMMAND_] [*--raw*] [*--timeout* _TIME_] [*--gateways* _LIST_]
 	Sends _COMMAND_, or each line of stdin, and prints each reply. With *--raw*, all of stdin is one
@@ -465,17 +464,13 @@ service-operations.md has the procedures.
 
 *service discard* _NAME_ _OFFSET_ [*--timeout* _TIME_]
 	Discards a snapshot. The processes that have started from it, or from a later one, load their
-	state again. In format 1, all do.
+	state again.
 
 *service skip* _NAME_ _OFFSET_ [*--timer* _ID_ | *--session* _ID_ | *--command*] [*--timeout* _TIME_]
 	Skips the input that stops the processes, for good. *service replay* tells which one that is.
 
 *service upgrade* _NAME_ _VERSION_ [*--force*] [*--timeout* _TIME_]
 	Switches the logic. *--force* does so although no process runs, or one is too old.
-
-*service upgrade* _NAME_ *--format 2* [*--timeout* _TIME_]
-	Raises a service of release 0.4 to format 2. It needs feature level 7, and the new library in
-	every process.
 
 *service resume* _NAME_ [*--accept-loss*] [*--timeout* _TIME_]
 	Ends a halt, or clears the problem _differed_.

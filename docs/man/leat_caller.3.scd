@@ -71,7 +71,7 @@ LEAT_CALLER_EVENTS
 
 LEAT_CALLER_DIRECT
 	Replies come through shared memory from a process on the caller's node, and are not logged.
-	While there is no such process, or the service has format 1, they come through the log.
+	While there is no such process, they come through the log.
 
 LEAT_CALLER_QUERIES_ONLY
 	The caller opens no session, appends nothing, and uses none of the node's clients. Calls and
@@ -231,8 +231,8 @@ LEAT_EINVAL
 
 LEAT_ENONODE, LEAT_EPERM, LEAT_EPROTO, LEAT_EQUOTA, LEAT_EVERSION
 	Through gateways: none answers, the login or a gateway's certificate is wrong, the answer is not
-	understood, a quota is reached, or the service has format 1. For *leat_caller_add*, LEAT_EVERSION
-	also means that every gateway is too old.
+	understood, or a quota is reached. For *leat_caller_add*, LEAT_EVERSION
+	means that every gateway is too old.
 
 After these errors of an offer, a claim or a call, nothing was sent:
 
@@ -247,7 +247,7 @@ LEAT_ENOSESSION
 	_replies[0]_ then says why.
 
 LEAT_EVERSION
-	The call has a deadline, and the service has format 1.
+	The call has a deadline, and no process has raised a stored service of format 1 yet.
 
 LEAT_EINVAL
 	An argument is not valid, such as a deadline for a claim or a query.

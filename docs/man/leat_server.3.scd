@@ -51,8 +51,7 @@ _flags_
 	LEAT_SERVER_NO_SNAPSHOTS if the program neither writes nor reads snapshots,
 	LEAT_SERVER_QUERIES if it answers queries, and LEAT_SERVER_TEST for a test without a cluster.
 	LEAT_SERVER_MARKS_SNAPSHOTS marks the program's snapshots. The LEAT_INPUT_RESTORE of a marked one
-	has the _id_ 1, so a program can change its encoding without adding bytes. A service of format 1
-	keeps no mark.
+	has the _id_ 1, so a program can change its encoding without adding bytes.
 
 ## Inputs
 

@@ -55,7 +55,7 @@ struct leat_reply caller_reply_of_error(const struct leat_caller *caller, int er
             ? "too large: a command has at most 1 MiB less 48 bytes, or less 56 with a deadline. A "
               "query, or a remote caller's command, has at most 1 MiB less 256 bytes"
         : error == LEAT_EVERSION
-            ? "a deadline needs the service's format 2: see 'leat service upgrade'"
+            ? "a deadline needs the service's format 2: see 'leat service info'"
             : leat_error_text(error);
     return (struct leat_reply){.kind = LEAT_REPLY_CALL,
                                .error = error,

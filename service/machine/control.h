@@ -2,7 +2,7 @@
  *
  * What a service's processes and operators agree on beside the commands. A conditional append to
  * NAME.ctl changes it. An empty log stands for zeros. The structs have the layout of format 2. The
- * fields that format 1 lacks read as zero there, which turns off the rules that need them.
+ * fields that format 1 lacks read as zero there.
  */
 #ifndef LEAT_SERVICE_CONTROL_H
 #define LEAT_SERVICE_CONTROL_H
@@ -17,7 +17,7 @@
 #define CONTROL_TEXT_BYTES      400u
 #define MEMBER_BEAT_NS          SECOND
 #define MEMBER_LIFE_NS          (5 * SECOND)
-#define MEMBER_OF_FORMAT_2      (1ull << 63)  /* in an id: the process can read format 2 */
+#define MEMBER_OF_FORMAT_2      (1ull << 63)  /* in every id; release 0.6.0 looks for it */
 #define SNAPSHOT_BYTES          (64ull << 20) /* the default of control.snapshot_bytes */
 #define SNAPSHOTS_PER_RETENTION 4
 

@@ -14,64 +14,6 @@ static size_t used_bytes(const struct control *control)
            control->amendments.count * sizeof(struct amendment);
 }
 
-/* ---- format 1: a selection of the fields, in the same order ---- */
-
-#define FIELDS_1_MAX  (2 * CONTROL_SNAPSHOTS + CONTROL_MEMBERS + 3)
-#define FIXED_1_BYTES 3192u /* with the number of amendments */
-
-struct field {
-    size_t at, bytes;
-};
-
-static void fields_of_format_1(struct field fields[FIELDS_1_MAX])
-{
-    const size_t id_at = offsetof(struct snapshot, id);
-    *fields++ = (struct field){0, offsetof(struct control, format)};
-    for (size_t i = 0; i < CONTROL_SNAPSHOTS; i++) {
-        size_t at = offsetof(struct control, snapshots) + i * sizeof(struct snapshot);
-        *fields++ = (struct field){at, PROGRESS_1_BYTES};
-        *fields++ = (struct field){at + id_at, offsetof(struct snapshot, suspicion) - id_at};
-    }
-    *fields++ = (struct field){offsetof(struct control, halt), 3 * sizeof(struct fault)};
-    for (size_t i = 0; i < CONTROL_MEMBERS; i++)
-        *fields++ = (struct field){offsetof(struct control, members) + i * sizeof(struct member),
-                                   offsetof(struct member, progress)};
-    *fields = (struct field){offsetof(struct control, amendments), WORD_BYTES};
-}
-
-static size_t encode_format_1(const struct control *control, uint8_t *bytes)
-{
-    struct field fields[FIELDS_1_MAX];
-    uint8_t *to = bytes;
-    fields_of_format_1(fields);
-    for (size_t i = 0; i < FIELDS_1_MAX; i++)
-        to = span_put(to, (struct span){(const uint8_t *)control + fields[i].at, fields[i].bytes});
-    assert(to == bytes + FIXED_1_BYTES);
-    to = span_put(to, (struct span){control->amendments.items,
-                                    control->amendments.count * sizeof(struct amendment)});
-    return (size_t)(to - bytes);
-}
-
-static bool decode_format_1(struct control *control, struct span value)
-{
-    struct field fields[FIELDS_1_MAX];
-    const uint8_t *from = value.data;
-    if (value.length < FIXED_1_BYTES)
-        return false;
-    fields_of_format_1(fields);
-    for (size_t i = 0; i < FIELDS_1_MAX; from += fields[i++].bytes)
-        memcpy((uint8_t *)control + fields[i].at, from, fields[i].bytes);
-    if (control->amendments.count > CONTROL_AMENDMENTS ||
-        value.length - FIXED_1_BYTES != control->amendments.count * sizeof(struct amendment))
-        return false;
-    memcpy(control->amendments.items, from, value.length - FIXED_1_BYTES);
-    for (size_t i = 0; i < CONTROL_SNAPSHOTS; i++)
-        control->snapshots[i].progress.format = 1;
-    return true;
-}
-
-/* ---- format 2 ---- */
-
 /* That many words follow. */
 struct hunk {
     uint16_t first_word, word_count;
@@ -124,17 +66,13 @@ static bool decode_patch(struct control *control, struct span value)
     return control->format == 2;
 }
 
-/* ---- both ---- */
-
 size_t control_encode(const struct control *before, uint64_t distance, const struct control *after,
                       struct tag *ret_tag, uint8_t bytes[CONTROL_RECORD_BYTES])
 {
-    assert(after->format >= before->format && after->format <= SERVICE_FORMAT);
+    assert(after->format == SERVICE_FORMAT);
     assert(after->snapshot_count <= CONTROL_SNAPSHOTS &&
            after->amendments.count <= CONTROL_AMENDMENTS);
-    *ret_tag = (struct tag){.kind = TAG_CONTROL, .number = greater(after->format, 1)};
-    if (after->format < 2)
-        return encode_format_1(after, bytes);
+    *ret_tag = (struct tag){.kind = TAG_CONTROL, .number = SERVICE_FORMAT};
     bool is_whole = before->format < 2 || distance >= CONTROL_PATCHES_MAX;
     ret_tag->session = is_whole ? 0 : distance + 1;
     return encode_patch(is_whole ? NULL : before, after, bytes);
@@ -149,7 +87,7 @@ bool control_decode(struct control *control, const struct tag *tag, struct span 
         return false;
     if (control_distance(tag) == 0)
         memset(control, 0, sizeof(*control));
-    if (!(tag->number == 1 ? decode_format_1 : decode_patch)(control, value) ||
+    if (!(tag->number == 1 ? control_decode_format_1 : decode_patch)(control, value) ||
         control->amendments.count > CONTROL_AMENDMENTS ||
         control->snapshot_count > CONTROL_SNAPSHOTS || control->first_format > SERVICE_FORMAT)
         return false;

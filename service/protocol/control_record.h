@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The records of NAME.ctl (docs/internals/service-format.md). In format 1 each holds the whole
- * control state. In format 2 each is a patch: most apply to the state before them, so that an idle
- * process's report takes 12 bytes, and a whole record applies to zeros.
+ * The records of NAME.ctl (docs/internals/service-format.md). Each is a patch: most apply to the
+ * state before them, so that an idle process's report takes 12 bytes, and a whole record applies to
+ * zeros. A record of format 1, which holds the whole state, is only read.
  */
 #ifndef LEAT_SERVICE_CONTROL_RECORD_H
 #define LEAT_SERVICE_CONTROL_RECORD_H
@@ -26,5 +26,7 @@ static inline uint64_t control_distance(const struct tag *tag)
 /* Applies a record. False: this release cannot read it, and `control` is undefined. */
 bool control_decode(struct control *control, const struct tag *tag, struct span value,
                     uint64_t time_ns);
+/* For control_decode. `control` must be zeros. */
+bool control_decode_format_1(struct control *control, struct span value);
 
 #endif

@@ -189,8 +189,6 @@ void control_take_report(struct control *draft, const struct report *report, uin
     assert(own.id != 0 && own.seen_ns == 0 && own.compared_begin <= own.compared_end);
     control_note_deaths(draft, now_ns);
     undo_death(draft, own.id);
-    if (own.progress.format > 1) /* a forced recovery may have cut NAME.ctl alone */
-        draft->format = greater(draft->format, own.progress.format);
     if (!is_kept)
         forget_state(&own);
     if (own.since == 0 && member_serves(&own, now_ns)) {
@@ -268,7 +266,5 @@ enum verdict dispute_verdict(const struct view *view, const struct fault *differ
     }
     if (witnesses >= 2 && has_senior)
         return VERDICT_STOP_ALONE;
-    return has_waited || candidates < 2 || view->control->format < 2 || view_is_senior(view)
-               ? VERDICT_HALT
-               : VERDICT_WAIT;
+    return has_waited || candidates < 2 || view_is_senior(view) ? VERDICT_HALT : VERDICT_WAIT;
 }

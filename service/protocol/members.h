@@ -33,14 +33,13 @@ struct view {
     uint64_t own_snapshot_id; /* the last one that it has taken */
 };
 
-/* The live process, caught up at least once, that has held its state longest. NULL: none has, or
- * the service has format 1. */
+/* The live process, caught up at least once, that has held its state longest. NULL: none has. */
 const struct member *control_senior(const struct control *control, uint64_t now_ns);
 /* A live member, or NULL. */
 const struct member *control_member(const struct control *control, uint64_t id, uint64_t now_ns);
 /* Records the attempts whose processes have fallen silent (SC3). */
 void control_note_deaths(struct control *draft, uint64_t now_ns);
-/* Makes the processes load their state again. In format 2, one that has caught up keeps its state
+/* Makes the processes load their state again. One that has caught up keeps its state
  * if that began below the command `from_offset`, or is not younger than `kept_since`. */
 void control_reload(struct control *draft, uint64_t epoch, uint64_t from_offset,
                     uint64_t kept_since);

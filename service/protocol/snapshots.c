@@ -79,8 +79,7 @@ struct peers {
 /* True if the senior is kept out of the work: it would have to reload, or it could die of it. */
 static bool spares_senior(const struct control *control)
 {
-    return control->format >= 2 &&
-           (control_needs_loads(control) || control->fatal_take.kind != FAULT_NONE);
+    return control_needs_loads(control) || control->fatal_take.kind != FAULT_NONE;
 }
 
 static bool can_relieve(const struct member *other, uint64_t now_ns)
@@ -145,8 +144,6 @@ bool check_has_turn(const struct view *view)
     const struct peers peers = peers_of(view);
     if (!may_work(view, &peers))
         return false;
-    if (control->format < 2) /* only the process that has just taken it */
-        return control->taker == view->own->id;
     if (!view_is_senior(view))
         return peers.relieve;
     /* SC1, and SC3 for the last process. Another's snapshot may stem from a wrong build. */

@@ -36,7 +36,7 @@ static void session_remove(struct proxy_session *session)
     proxy_move(&session->state, PROXY_ENDED);
     free(session->route.stream.bytes.bytes);
     proxy->slots[session->slot] = NULL;
-    proxy->heard[session->slot / 8] &= (uint8_t) ~(1u << session->slot % 8);
+    proxy->heard[session->slot / 8] &= (uint8_t)~(1u << session->slot % 8);
     proxy->free_slot = (uint32_t)lesser(proxy->free_slot, session->slot);
     while (proxy->slot_end > 0 && !proxy->slots[proxy->slot_end - 1])
         proxy->slot_end--;
@@ -181,17 +181,14 @@ static int proxy_connect(struct proxy *proxy, const char *socket, const char *na
     int rc = store_open(store, &attach, name, OPEN_NS);
     if (rc == LEAT_OK && (rc = leat_logs_sync(socket)) == LEAT_EACCESS)
         return store_explain(store, rc, "a gateway must run as the node's user");
-    if (rc == LEAT_OK && (rc = control_load(store)) == LEAT_OK && store->control.format < 2)
-        return store_explain(store, LEAT_EVERSION,
-                             "remote callers need format 2: run 'leat service upgrade %s "
-                             "--format 2'",
-                             name);
+    if (rc == LEAT_OK && (rc = control_load(store)) == LEAT_OK)
+        rc = step_format(store);
     leat_reader_close(store->control_reader);
     store->control_reader = NULL;
     if (rc == LEAT_OK)
         rc = leat_log_label(socket, store->logs[STORE_IN], &label);
     proxy->history = label.history;
-    proxy->format = store->control.format;
+    proxy->format = SERVICE_FORMAT;
     return rc == LEAT_OK ? proxy_begin(proxy) : rc;
 }
 

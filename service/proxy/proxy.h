@@ -54,8 +54,7 @@ struct proxy_request {
     uint64_t window;
 };
 
-/* Errors: as store_open, EACCESS (this is not the node's user), EVERSION (the service has format
- * 1). `why` explains each. */
+/* Errors: as store_open, and EACCESS (this is not the node's user). `why` explains each. */
 int proxy_open(const char *socket, const char *name, const struct proxy_handlers *handlers,
                struct proxy **ret_proxy, char *why, size_t why_bytes);
 /* Detaches the remaining sessions. */

@@ -103,37 +103,18 @@ int send_claimed(struct proxy *proxy, struct tag tag, uint64_t deadline_ns)
 
 /* ---- the run ---- */
 
-/* SR4: a service of format 1 gets the same records as an ordinary batch. */
-static int batch_add_expanded(struct leat_client *client, struct span bytes)
-{
-    struct leat_run_reader run;
-    void *room;
-    for (uint32_t left = leat_run_open(&run, bytes.data, bytes.length); left > 0; left--) {
-        const struct leat_run_record call = leat_run_next(&run, LEAT_RUN_OF_COMMANDS);
-        int rc = leat_batch_reserve(client, sizeof(struct tagged) + call.value_bytes, &room);
-        if (rc != LEAT_OK)
-            return rc;
-        span_put(head_put(room, tag_of_run(&call.tag), 0),
-                 (struct span){call.value, call.value_bytes});
-    }
-    return LEAT_OK;
-}
-
 static int run_append(struct proxy *proxy)
 {
     struct leat_client *client = proxy->client;
     const struct span run = {proxy->run_bytes, leat_run_end(&proxy->run, LEAT_RUN_OF_COMMANDS)};
-    bool is_run = proxy->format >= 2;
-    uint32_t count = is_run ? 1 : proxy->run.count;
-    int rc = leat_batch_begin(client, proxy->store->logs[STORE_IN], count,
-                              run.length + count * OUTPUT_OVERHEAD);
+    int rc =
+        leat_batch_begin(client, proxy->store->logs[STORE_IN], 1, run.length + OUTPUT_OVERHEAD);
     if (rc != LEAT_OK)
         return rc;
-    rc = is_run ? leat_batch_add(client, run.data, run.length) : batch_add_expanded(client, run);
+    rc = leat_batch_add(client, run.data, run.length);
     if (rc == LEAT_OK)
-        rc = leat_batch_commit(client,
-                               LEAT_ACK_DURABLE | LEAT_STORED | (is_run ? LEAT_STORED_RUN : 0),
-                               UINT64_MAX, cookie_of(proxy), NULL);
+        rc = leat_batch_commit(client, LEAT_ACK_DURABLE | LEAT_STORED | LEAT_STORED_RUN, UINT64_MAX,
+                               cookie_of(proxy), NULL);
     if (rc != LEAT_OK)
         leat_batch_abort(client);
     return rc;

@@ -72,6 +72,8 @@ static int agent_work(struct agent *agent)
     rc = agent_take(agent);
     if (agent->report.member.since != 0 && system_now_ns() >= agent->trim_ns) {
         agent->trim_ns = system_now_ns() + TRIM_NS;
+        if (agent->status.progress.format < SERVICE_FORMAT) /* SV13: it is not halted */
+            (void)step_format(&agent->store);
         (void)store_trim(&agent->store); /* every process tries again */
     }
     return rc;

@@ -29,7 +29,7 @@ static int record_attempt(void *context)
 {
     struct agent *agent = context;
     struct member *member = &agent->report.member;
-    if (agent->store.control.format >= 2 && member->attempt != ATTEMPT_LOAD) {
+    if (member->attempt != ATTEMPT_LOAD) {
         member->attempt = ATTEMPT_LOAD;
         (void)agent_report(agent);
     }

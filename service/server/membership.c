@@ -136,8 +136,7 @@ int agent_report(struct agent *agent)
 
 void agent_end_attempt(struct agent *agent)
 {
-    bool is_recorded =
-        agent->report.member.attempt != ATTEMPT_NONE && agent->store.control.format >= 2;
+    bool is_recorded = agent->report.member.attempt != ATTEMPT_NONE;
     agent->report.member.attempt = ATTEMPT_NONE;
     if (is_recorded)
         (void)agent_report(agent); /* the next beat repeats it */

@@ -91,7 +91,7 @@ static int let_program_write(struct agent *agent)
 {
     const struct control *control = &agent->store.control;
     agent->report.member.attempt = ATTEMPT_TAKE;
-    int rc = control->format >= 2 ? agent_report(agent) : LEAT_OK;
+    int rc = agent_report(agent);
     if (rc != LEAT_OK) {
         agent->report.member.attempt = ATTEMPT_NONE;
         end_claim(agent);
@@ -150,7 +150,7 @@ static int store_taken(struct agent *agent, struct taken *taken)
                              (struct store_pulse){agent_pulse, agent});
     close(taken->file);
     taken->file = -1;
-    listing.snapshot.is_marked = agent->server->marks_snapshots && store->control.format >= 2;
+    listing.snapshot.is_marked = agent->server->marks_snapshots;
     if (rc == LEAT_OK)
         return control_change(store, list_snapshot, &listing);
     if (rc != LEAT_EAGAIN)

@@ -128,6 +128,7 @@ int control_change(struct store *store,
         if (rc != LEAT_OK)
             return rc;
         store->draft = store->control;
+        store->draft.format = SERVICE_FORMAT;
         if ((rc = change(store, &store->draft, context)) != 0)
             return rc;
         size_t length = control_encode(&store->control, store->control_distance, &store->draft,

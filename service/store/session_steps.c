@@ -19,12 +19,7 @@ struct question {
 /* Storing the unchanged record proves the owner's right, without which the command is a tick. */
 static int check_question(struct store *store, struct control *draft, void *unused)
 {
-    const struct census census = census_of(store);
-    (void)unused;
-    if (draft->format < 2 || census.format == 1)
-        return store_explain(store, LEAT_EVERSION,
-                             "that needs format 2: run 'leat service upgrade %s --format 2'",
-                             store->name);
+    (void)draft, (void)unused;
     return refuse_if_unserved(store);
 }
 
@@ -33,6 +28,8 @@ static int ask(struct store *store, struct tag tag, struct question *question)
     uint64_t end;
     question->deadline_ns = time_after(system_now_ns(), store->timeout_ns);
     int rc = control_change(store, check_question, NULL);
+    if (rc == LEAT_OK)
+        rc = step_format(store);
     if (rc == LEAT_OK)
         rc = store_end(store, STORE_OUT, &end);
     if (rc == LEAT_OK)

@@ -306,44 +306,12 @@ int step_upgrade(struct store *store, uint64_t version, bool force, uint64_t *re
 
 /* ---- formats ---- */
 
-/* This comes first, and stops a process of format 1 that was paused or is not listed. */
-static int raise_control(struct store *store, struct control *draft, void *unused)
-{
-    uint64_t now_ns = store_now_ns(store);
-    (void)unused;
-    if (greater(greater(draft->first_format, census_of(store).format),
-                control_newest(draft).progress.format) >= SERVICE_FORMAT)
-        return store_explain(store, LEAT_EEXISTS, "'%s' has format %u already", store->name,
-                             SERVICE_FORMAT);
-    for (unsigned i = 0; i < CONTROL_MEMBERS; i++) {
-        const struct member *member = &draft->members[i];
-        if (member_is_alive(member, now_ns) && !(member->id & MEMBER_OF_FORMAT_2))
-            return store_explain(store, LEAT_EVERSION,
-                                 "process %" PRIu32 " on %s uses libleat-service 0.4, which cannot "
-                                 "read format 2: restart it with the new library",
-                                 member->pid, member->host);
-    }
-    draft->format = SERVICE_FORMAT;
-    return refuse_if_halted(store);
-}
-
-static int has_format(struct store *store, uint64_t format)
-{
-    const struct census census = census_of(store);
-    return census.format >= format || census.alive == 0 ? 1 : refuse_if_halted(store);
-}
-
+/* A further record changes nothing, so it needs no proof that the commands have format 1. */
 int step_format(struct store *store)
 {
-    int rc = control_change(store, raise_control, NULL);
-    if (rc == LEAT_EVERSION) {
-        await_reports(store);
-        rc = control_change(store, raise_control, NULL);
-    }
-    if (rc == LEAT_OK)
-        rc = step_append(store, tag_of_format(SERVICE_FORMAT), NULL);
-    if (rc == LEAT_OK)
-        rc = step_await(store, has_format, SERVICE_FORMAT,
-                        "the format is recorded, but not applied yet");
-    return rc;
+    const struct control *control = &store->control;
+    uint64_t format = greater(control->first_format, control_newest(control).progress.format);
+    return greater(format, census_of(store).format) >= SERVICE_FORMAT
+               ? LEAT_OK
+               : step_append(store, tag_of_format(SERVICE_FORMAT), NULL);
 }

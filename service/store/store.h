@@ -120,11 +120,11 @@ int step_skip(struct store *store, uint64_t offset, uint32_t input_kind, uint64_
 /* Appends a version record. Unless forced, it refuses if no process runs or one is too old, and it
  * waits until a process has applied the record. */
 int step_upgrade(struct store *store, uint64_t version, bool force, uint64_t *ret_offset);
-/* Raises the service to format 2. It refuses while a process that cannot read that is alive.
- * EEXISTS: the service has it already. */
+/* Appends the record that raises the commands to SERVICE_FORMAT, unless store->control shows that
+ * they have it. Call it before a command that format 1 would take for a tick (SV13). */
 int step_format(struct store *store);
 
-/* ---- session_steps.c: they need format 2, and a running process ---- */
+/* ---- session_steps.c: they need a running process ---- */
 
 struct open_session {
     uint64_t id, calls;

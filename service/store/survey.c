@@ -106,7 +106,7 @@ static bool is_relieved(const struct survey *survey, const struct member *member
     for (unsigned i = 0; i < CONTROL_MEMBERS; i++)
         has_relief |=
             &control->members[i] != member && member_serves(&control->members[i], survey->now_ns);
-    return has_relief && control->taker == member->id && control->format >= 2;
+    return has_relief && control->taker == member->id;
 }
 
 static void control_judge(struct survey *survey)
@@ -127,7 +127,7 @@ static void control_judge(struct survey *survey)
         runs[i] = survey_process_runs(survey, member);
         if (!runs[i])
             continue;
-        if (member->progress.format != 0) /* the step to format 2 may have been interrupted */
+        if (member->progress.format != 0) /* the commands are raised after NAME.ctl */
             survey->format = member->progress.format;
         survey->processes++;
         survey->loading += member->role == LEAT_SERVER_LOADING;

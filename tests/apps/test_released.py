@@ -38,6 +38,11 @@ CORRECTED: list[tuple[str, str, str, str]] = [
      '"--uid", str(7000 + number if number else 0), '),
     ("an export drops no header unasked", "kafka/test_compressed.py", '"--from", "9")',
      '"--from", "259", "--values-only")'),
+    *(("a service of format 1 raises itself", *row) for row in (
+        ("grpc/test_grpc.py", '(an_old_service_is_refused, nodes(1) | {"feature_level": 6})', ""),
+        ("grpc/test_grpc_sessions.py", '(an_old_service_closes_only_the_slot, nodes(1) | {"feature_level": 6})', ""))),
+    ("no cluster stays below feature level 7", "test_service_limit.py",
+     'check("retention" in counter(node, 1).stderr, "a size is accepted before the upgrade")', ""),
     ("a topic keeps its records by default", "kafka/test_protocol.py", '(None, "604800000")', '(None, "-1")'),
     *(("leat-kv evicts only by a chosen policy", *row) for row in (
         ("test_gateway.py", '"oldest-write"', '"noeviction"'),

@@ -88,8 +88,7 @@ def a_service_lives(cluster: Cluster) -> None:
     found = replay(node, flaw="differs", code=1)
     equal([found[part]["data"] for part in ("command", "published", "replayed")], ["13", "18", "19"])
     equal([replay(node, flaw=flaw, code=1)["offset"] for flaw in ("crashes", "fails")], [found["offset"]] * 2)
-    for option in "--from-snapshot", "--from", "--f":  # release 0.5.0 took these prefixes
-        equal(replay(node, option, snapshot, flaw="differs")["first_offset"], snapshot)
+    equal(replay(node, "--from-snapshot", snapshot, flaw="differs")["first_offset"], snapshot)
     refused(node, "service", "replay", "s", "true", saying=["never opened"])
     equal(info(node), before)
     run(node, "service", "discard", "s", snapshot)

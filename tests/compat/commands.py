@@ -51,8 +51,6 @@ SERVICE_LINES = [
     "leat backup $DIR/tally --service tally --max-pause 2s --json",
     "leat service replay tally --backup $DIR/missing --json -- $TALLY tally 2", "leat service rm tally --yes --json",
     "leat restore $DIR/tally --service tally --run 1 --arena 16MiB --json", "leat service rm tally --yes",
-    "leat service create former --replicas 1 --segment 4MiB --format 1 --json",
-    "leat service upgrade former --format 2 --timeout 60 --json", "leat service rm former --yes",
 ]
 # A server and a follower would run until they are stopped, so these get an address that is in use.
 STANDBY_LINES = [

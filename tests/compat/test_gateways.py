@@ -1,16 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each release's databases, caches, services, topics and consumers open, also from its backup."""
+import contextlib
 import json
 import os
+import signal
+import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
+from pathlib import Path
+
+import pymysql
 
 import gateway_data
 import keyspace_data
 import service_data
 from fixtures import HERE, PREVIOUS, leat, raised, stored, unpack, unpack_backup, verify
 from cluster import BUILD, check, slow
-from gateways import Gateway, run_gateway_tests
+import members
+from clients import connect, rows
+from gateway_data import PASSWORD, USER
+from gateways import Gateway, run_gateway_tests, wait_for
 from resp import Client, expect
 from test_topics import records
 
@@ -63,6 +73,72 @@ def keyspace_opens(version, cluster):
     check(client("LEAT.LOCK", "new", 1) > 10**15, "the keyspace has no guard")
 
 
+def is_asleep(process):
+    try:
+        return all(path.read_text().rsplit(")", 1)[1].split()[0] == "S"
+                   for path in Path(f"/proc/{process.pid}/task").glob("*/stat"))
+    except OSError:
+        return False  # a thread has ended
+
+
+@contextlib.contextmanager
+def crash_at_next_record(process, node, log):
+    """The process runs only while its node stands still, so it takes one step at a time. Then both lose power."""
+    def step():
+        node.pause()
+        process.send_signal(signal.SIGCONT)
+        wait_for(lambda: is_asleep(process), "the process to wait for its node")
+        process.send_signal(signal.SIGSTOP)
+        node.go_on()
+        return node.now(number)["next_offset"] > end
+    process.send_signal(signal.SIGSTOP)
+    number = leat(node, "log", "info", log)[0]["log"]
+    end = node.now(number)["next_offset"]
+    yield
+    wait_for(step, f"a record in log {log}", 60)
+    process.kill()
+    process.wait()
+    leat(node, "tail-position", log)
+    node.cluster.power_cycle()
+    members.healthy(node)
+
+
+def keyspace_and_database_survive_crashes(cluster):
+    """Two crashes during the upgrade of keyspace 1, and two during the conversion of format 1."""
+    def convert(gateway):
+        with contextlib.suppress(pymysql.OperationalError):
+            rows(connect(gateway, user=USER, password=PASSWORD), "SELECT * FROM people")
+    node, _ = start(cluster, HERE / "5ebc2217/gateways")
+    for kind, log in [("kv", "kv"), ("sql", "sql.db")] * 2:
+        gateway = Gateway(node, kind).start()
+        with ThreadPoolExecutor() as pool, crash_at_next_record(gateway.process, node, log):
+            if kind == "kv":
+                (client := Client(gateway.port)).send("AUTH", USER, PASSWORD)
+                client.send("LEAT.UPGRADE")
+            else:
+                pool.submit(convert, gateway)
+        gateway.process = None
+    gateway_data.check_and_continue(node, *gateway_data.gateways(node), COUNTER)
+
+
+def service_survives_crashes(cluster):
+    """One after the first control record of format 2, and one after the record that raises the commands."""
+    def serve():
+        cluster.helpers.append(subprocess.Popen([TALLY, "tally0", "2"], env={**os.environ, "LEAT_SOCKET": node.socket}))
+        return cluster.helpers[-1]
+    node, = cluster.nodes
+    unpack(cluster, HERE / "service1/cluster.tar.xz", arenas=False)
+    node.start()
+    raised(cluster.leader())
+    for log in "tally0.ctl.0", "tally0.in.0":
+        with crash_at_next_record(serve(), node, log):
+            pass
+    serve()
+    expect(leat(node, "service", "call", "tally0", "add 100", *service_data.TIMEOUT)[0]["reply"], "222")
+    wait_for(lambda: leat(node, "service", "info", "tally0")[0]["format"] == 2, "format 2", every=0.1)
+    leat(node, "service", "replay", "tally0", "--", TALLY, "tally0", 2)
+
+
 def format12_opens(cluster):
     node, _ = start(cluster, HERE / "format12/cluster")
     leat(node, "log", "configure", "kv", "--retention-age", "1s", "--force", code=2)
@@ -76,16 +152,20 @@ def format13_opens(cluster):
 
 def compressed_opens(cluster):
     node, _ = start(cluster, HERE / "compressed/cluster")
-    rows = [(str(i), f"{i:050}") for i in range(300)] * 4
-    expect([(row["key"], row["data"]) for row in records(node, "--topic", "t")], rows)
+    written = [(str(i), f"{i:050}") for i in range(300)] * 4
+    expect([(row["key"], row["data"]) for row in records(node, "--topic", "t")], written)
     leat(node, "topic", "rm", "t", "--yes")
     leat(node, "restore", unpack_backup(cluster, "compressed"))
-    expect([(row["key"], row["data"]) for row in records(node, "--topic", "t")], rows)
+    expect([(row["key"], row["data"]) for row in records(node, "--topic", "t")], written)
 
 
 sys.exit(run_gateway_tests([("storage format 13 opens", format13_opens, gateway_data.SETTINGS),
                             ("compressed batches open and restore", compressed_opens, gateway_data.SETTINGS),
                             ("storage format 12 opens", format12_opens, gateway_data.SETTINGS),
+                            (slow("a keyspace and a database are killed during their raises"),
+                             keyspace_and_database_survive_crashes, gateway_data.SETTINGS),
+                            (slow("a service is killed during its raise"), service_survives_crashes,
+                             service_data.SETTINGS | {"cluster": "5e1f0c3a-7b54-4d2e-9a10-3c6d8e2f4b71"}),
                             *((f"a keyspace of version {version} opens", partial(keyspace_opens, version),
                                gateway_data.SETTINGS) for version in (2, 3, 4)),
                             *((f"the service of {release.name} opens", partial(service_opens, release),

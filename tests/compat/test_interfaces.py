@@ -27,6 +27,7 @@ def program_runs(cluster):
 
 def commands_work(cluster):
     recorded = json.loads((PREVIOUS / "commands.json").read_text(encoding="utf-8"))
+    recorded = [row for row in recorded if " former " not in row[0]]  # a service of format 1 cannot be created
     lines = tuple(UPGRADED.get(line, line) for line, _ in recorded)
     shown = list(commands.run(cluster, lines, os.path.join(BUILD, "tests/compat/tally-previous")))
     wrong = [f"{line[:100]}: no longer {sorted(set(expected) - found)}"

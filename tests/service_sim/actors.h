@@ -107,6 +107,7 @@ void service_create(const struct control *settings);
 /* What leat health says: the problem's text, or NULL. */
 const char *health(enum survey_problem problem);
 void require_healthy(void);
+void require_raised(void);
 /* Flips a bit of a listed snapshot. */
 void snapshot_damage(uint64_t index);
 /* Applies all commands to a correct class, and compares the log's output and the callers' replies.

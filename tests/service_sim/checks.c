@@ -7,6 +7,7 @@
 
 #include "actors.h"
 #include "machine/machine.h"
+#include "protocol/members.h"
 
 #define OPERATOR_STEP_NS (40 * SECOND)
 
@@ -32,7 +33,6 @@ static void control_seen(const struct entry *entry)
             "a process stops alone: %s", control->dissent.text);
     for (unsigned i = 0; i < CONTROL_MEMBERS; i++)
         listed += member_is_alive(&control->members[i], entry->time_ns);
-    cluster.takes_runs = control->format >= 2;
     paths_reached[PATH_members_full] += listed == CONTROL_LISTED;
     paths_reached[PATH_halted] += control->halt.kind != FAULT_NONE;
     paths_reached[PATH_stopped_alone] += control->dissent.kind != FAULT_NONE;
@@ -65,6 +65,7 @@ static int found(struct store *store, struct control *draft, void *settings)
     (void)store;
     *draft = *(const struct control *)settings;
     draft->first_format = draft->format;
+    draft->format = SERVICE_FORMAT;
     return LEAT_OK;
 }
 
@@ -89,6 +90,18 @@ static const struct survey *survey_now(void)
     (void)survey_take(&survey, "0", &service, 3 * SECOND);
     store_close(&survey.store);
     return &survey;
+}
+
+static bool is_raised(void)
+{
+    const struct member *senior = control_senior(&observed.control, WORLD_EPOCH_NS + world.now_ns);
+    return senior && senior->progress.format == SERVICE_FORMAT;
+}
+
+void require_raised(void)
+{
+    AWAIT(is_raised(), 20, "SV13", "the commands keep format 1");
+    paths_reached[PATH_format_raised] += observed.control.first_format < SERVICE_FORMAT;
 }
 
 const char *health(enum survey_problem problem)

@@ -78,7 +78,7 @@ struct cluster {
     uint64_t forks; /* each gives all logs a new history id */
     bool is_full;   /* it takes no appends until commands are trimmed */
     int event;
-    bool takes_runs; /* its feature level allows them */
+    uint64_t raises_from_ns; /* format records are void until then, as if nobody wrote them */
     struct leat_channel last_channel;
     bool lacks_shared_rings; /* its processes are of release 0.5 */
     /* The checks hear of these: */

@@ -84,7 +84,7 @@ static void *operator_run(void *is_done)
     const struct control *control = &observed.control;
     struct snapshot snapshot;
     for (; !calls.are_stopped; world_sleep(random_below(12 * SECOND))) {
-        uint64_t kind = random_below(4), session = 0;
+        uint64_t kind = random_below(3), session = 0;
         if (kind == 0)
             (void)step_snapshot(store, false, &snapshot);
         if (kind == 1 && control->snapshot_count > 0 && observed.damaged_id == 0) {
@@ -94,8 +94,6 @@ static void *operator_run(void *is_done)
         }
         if (kind == 2 && step_list_sessions(store, choose_session, &session) == LEAT_OK && session)
             (void)step_close_session(store, session);
-        if (kind == 3)
-            paths_reached[PATH_format_raised] += step_format(store) == LEAT_OK;
     }
     *(bool *)is_done = true;
     return NULL;
@@ -132,6 +130,7 @@ void scene_faults(void)
     struct snapshot snapshot;
     unsigned trader_count = one_in(6) ? TRADERS_MAX : (unsigned)random_between(1, 3);
     settings.format = one_in(4) ? 0 : 2;
+    cluster.raises_from_ns = random_below(50 * SECOND);
     settings.snapshot_bytes = random_between(2000, 20000);
     settings.retention_bytes = one_in(2) ? 4 * SEGMENT_BYTES : 0;
     settings.retention_ns = one_in(4) ? 20 * SECOND : 0;
@@ -158,8 +157,8 @@ void scene_faults(void)
     REQUIRE(step_snapshot(&operator_store, true, &snapshot) == LEAT_OK, "liveness",
             "no snapshot is taken: %s", operator_store.why);
     require_healthy();
-    AWAIT(!control_needs_loads(&observed.control) || observed.control.format < 2 ||
-              control_newest(&observed.control).was_loaded,
+    require_raised();
+    AWAIT(!control_needs_loads(&observed.control) || control_newest(&observed.control).was_loaded,
           60, "SC4", "the newest snapshot is not checked");
     require_reference_output();
 }

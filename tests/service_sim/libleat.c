@@ -188,11 +188,10 @@ static struct entry entry_of(const struct leat_run_record *record, bool is_outpu
 }
 
 /* The log holds the records, and each of them remembers its run. */
-static void expand_run(struct append *append)
+static void expand_run(struct append *append, bool is_old)
 {
     struct leat_run_reader reader;
     const struct span run = {append->entries[0].stored, append->entries[0].length};
-    REQUIRE(cluster.takes_runs, "SR4", "a run is appended below its feature level");
     REACH(run_appended);
     append->entries[0].stored[offsetof(struct leat_run_head, flags)] = TAG_BY_OWNER;
     append->count = leat_run_open(&reader, run.data, run.length);
@@ -201,10 +200,19 @@ static void expand_run(struct append *append)
     for (uint32_t i = 0; i < append->count; i++) {
         const struct leat_run_record record = leat_run_next(&reader, reader.head.encoding);
         append->entries[i] = entry_of(&record, append->log == STORE_OUT);
+        if (is_old) /* it stored single records */
+            continue;
         append->entries[i].run = run;
         append->entries[i].index = i;
         append->entries[i].count = append->count;
     }
+}
+
+static bool is_format(const struct append *append)
+{
+    struct tagged head = {0};
+    memcpy(&head, append->entries[0].stored, lesser(sizeof(head), append->entries[0].length));
+    return tag_is_format(&head.tag);
 }
 
 int leat_batch_commit_at(struct leat_client *client, uint64_t offset, enum leat_ack ack,
@@ -215,9 +223,11 @@ int leat_batch_commit_at(struct leat_client *client, uint64_t offset, enum leat_
     if (!client->is_attached)
         return LEAT_EAGAIN;
     if (ack & LEAT_STORED_RUN)
-        expand_run(append);
+        expand_run(append, client->program->is_old);
     if (client->program->is_old) /* it does not know OPEN_READS_RUNS */
         append->entries[0].stored[offsetof(struct tagged, tag.error)] = 0;
+    if (append->log == STORE_IN && world.now_ns < cluster.raises_from_ns && is_format(append))
+        append->entries[0].stored[offsetof(struct tagged, tag.flags)] = 0;
     if (client->program->stamped_user != 0)
         memcpy(append->entries[0].stored + offsetof(struct tagged, tag.user),
                &client->program->stamped_user, sizeof(uint32_t));

@@ -355,6 +355,7 @@ void scene_queries(void)
     service_create(&settings);
     cluster.leader = 0;
     process_serve((struct build){.node = 1});
+    require_raised();
     struct leat_caller *first = open_at(1, LEAT_CALLER_QUERIES_ONLY);
     struct leat_caller *second = open_at(2, LEAT_CALLER_QUERIES_ONLY);
     require_query(second, ASK_TOTAL, LEAT_ENOPROCESS, "liveness");

@@ -25,7 +25,7 @@ Link: TypeAlias = Literal["up", "down", "ended"]
 RETRY_SECONDS = 0.001
 _POLL_NS = 2 ** 62  # a close wakes the poll
 _REFUSALS = {_native.ETOOBIG: "", _native.EINVAL: "this caller is only for queries",
-             _native.EVERSION: "a deadline needs the service's format 2: see 'leat service upgrade'"}
+             _native.EVERSION: "a deadline needs the service's format 2: see 'leat service info'"}
 
 
 class Listeners(NamedTuple):

@@ -29,7 +29,7 @@ struct leat_caller;
 enum leat_caller_flag {
     LEAT_CALLER_EVENTS = 1, /* leat_caller_poll also gives events and the connection's changes */
     /* Replies come through shared memory from a process on the caller's node, and are not logged.
-     * While there is no such process, or the service has format 1, they come through the log. */
+     * While there is no such process, they come through the log. */
     LEAT_CALLER_DIRECT = 2,
     LEAT_CALLER_TLS = 4, /* to gateways, with the system's certificates unless there is a ca_file */
     /* Opens no session, and so appends nothing. Calls and claims give LEAT_EINVAL. The caller uses
@@ -63,8 +63,8 @@ struct leat_caller_options {
  * It tries the gateways in this order, and takes its session to the next when one fails. Each call
  * is still applied at most once. It ignores `socket` and LEAT_CALLER_DIRECT, and a claim is private
  * memory. A command has at most LEAT_OUTPUT_BYTES. ENONODE means that no gateway answers. Further
- * errors of the open: EPERM (the login, or a gateway's certificate), EPROTO, EQUOTA, EVERSION (the
- * service has format 1). With LEAT_CALLER_QUERIES_ONLY, the first query connects and gets these. */
+ * errors of the open: EPERM (the login, or a gateway's certificate), EPROTO, EQUOTA.
+ * With LEAT_CALLER_QUERIES_ONLY, the first query connects and gets these. */
 struct leat_caller_remote_options {
     struct leat_caller_options base;
     const char *gateways; /* "HOST:PORT,HOST:PORT"; NULL: the caller is a local one */
@@ -168,8 +168,8 @@ struct leat_request {
 };
 
 /* leat_caller_call with options, or leat_caller_offer if `reply` is NULL. It returns as they do.
- * Errors with a deadline: also EVERSION (the service has format 1), and EINVAL for a claim or
- * a query. */
+ * Errors with a deadline: also EVERSION (no process has raised a stored service of format 1 yet),
+ * and EINVAL for a claim or a query. */
 LEAT_API int64_t leat_caller_submit(struct leat_caller *caller, const struct leat_request *request,
                                     struct leat_reply *reply);
 

@@ -31,7 +31,7 @@ enum leat_server_flag {
     LEAT_SERVER_TEST = 2,
     LEAT_SERVER_QUERIES = 4, /* the program answers LEAT_INPUT_QUERY */
     /* Marks this program's snapshots. The LEAT_INPUT_RESTORE of a marked one has the `id` 1. So a
-     * program can change its encoding without adding bytes. A service of format 1 keeps no mark. */
+     * program can change its encoding without adding bytes. */
     LEAT_SERVER_MARKS_SNAPSHOTS = 8,
 };
 

@@ -2,11 +2,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """leat-grpc's methods, logins and failures, with stock grpcio."""
 import json
+import shutil
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import grpc
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from remote import (PATIENCE, SECOND, Code, Gateway, Remote, Service, add_user, allow, certificate, check, fails,
                     health, main, nodes, pb, run, same, served, unless_away, until)
+from tap import slow
 
 SERVING, NOT_SERVING = health.HealthCheckResponse.SERVING, health.HealthCheckResponse.NOT_SERVING
 
@@ -248,14 +252,18 @@ def a_gateway_outlives_its_node(cluster):
     same(until(lambda: unless_away(lambda: remote.query("total")), "an answer"), "11", "the answer")
 
 
-def an_old_service_is_refused(cluster):
-    service = Service(cluster, "--format", "1")
-    service.serve(fault="unasked")
+def sv13_a_gateway_raises_format_1(cluster):
+    """The call is appended before any process has run."""
+    shutil.unpack_archive(Path(__file__).parents[2] / "compat/halted/backup.tar.xz", backup := f"{cluster.dir}/backup")
+    run(cluster.start(), "restore", backup)
+    service = Service(cluster, name="tally0")
+    service.do("resume", "--accept-loss")
     remote = Remote(Gateway(service.node, "grpc").start(), service)
-    remote.session().fails(Code.FAILED_PRECONDITION, "format 2", error=-16)
-    fails(lambda: remote.call("add 1"), Code.FAILED_PRECONDITION, "format 2", error=-16)
-    service.do("upgrade", "--format", "2")
-    same(remote.call("add 1"), "1", "the reply in format 2")
+    with ThreadPoolExecutor() as pool:
+        call = pool.submit(remote.call, "add 1")
+        until(lambda: service.do("info")["commands"] > 12, "the format record and the open")
+        service.serve(fault="unasked")
+        same(call.result(), "14", "the reply")
     fails(lambda: remote.query("total"), Code.UNIMPLEMENTED, "no query handler")
 
 
@@ -264,4 +272,4 @@ if __name__ == "__main__":
          unary_calls_share_a_session, queries_append_nothing, logins_keep_their_identities,
          an_appended_call_is_never_unavailable, (an_unhealthy_gateway_sends_its_callers_away, nodes(3)),
          a_refused_unary_call_opens_one_session, a_gateway_outlives_its_node, reflection_needs_no_login,
-         (an_old_service_is_refused, nodes(1)))
+         slow(sv13_a_gateway_raises_format_1))

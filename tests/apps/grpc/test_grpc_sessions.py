@@ -4,11 +4,11 @@
 import time
 from typing import Any
 
-from remote import (PATIENCE, SECOND, Code, Gateway, Remote, Service, Shared, allow, check, command, fails, main, nodes,
+from remote import (PATIENCE, SECOND, Code, Remote, Shared, allow, check, command, fails, main,
                     pb, run, same, served, store_users, until)
 from tap import slow
 
-EINVAL, ETOOBIG, ENOLOG, ENOSESSION, ESESSIONS, EVERSION = -1, -3, -4, -8, -9, -16
+EINVAL, ETOOBIG, ENOLOG, ENOSESSION, ESESSIONS = -1, -3, -4, -8, -9
 ENOTFOUND, EFENCEDOUT, EACCESS, EPERM = -32, -37, -45, -14
 ENDLESS = 2**31 - 1  # iterations of a hash that outlasts the test
 
@@ -241,17 +241,7 @@ def a_resume_waits_behind_a_backlog(cluster: Any) -> None:
     same(len(service.events("closed", 2)), 2, "the closed sessions, whose ids no client has learned")
 
 
-def an_old_service_closes_only_the_slot(cluster: Any) -> None:
-    service = Service(cluster, "--format", "1")
-    service.serve()
-    stream = Shared(Remote(Gateway(service.node, "grpc").start(), service))
-    stream.send(stream.attach(0), command(0, "add 5")).closed(0, EVERSION, "format 2")
-    service.do("upgrade", "--format", "2")
-    stream.send(stream.attach(0), command(0, "add 1")).take(0, "opened")
-    same(stream.reply(0, 1), "1", "the reply in format 2")
-
-
 if __name__ == "__main__":
     main(sessions_share_a_stream, slow(a_slow_session_delays_no_other), one_request_keeps_all_sessions_alive,
          each_session_has_its_login, a_token_resumes_only_its_session, slow(a_thousand_logins_resume_without_a_hash),
-         a_resume_waits_behind_a_backlog, (an_old_service_closes_only_the_slot, nodes(1)))
+         a_resume_waits_behind_a_backlog)

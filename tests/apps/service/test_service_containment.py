@@ -93,8 +93,6 @@ def sc5_a_snapshot_is_due_by_age(cluster):
     service.serve_flawed()
     service.call()
     until(lambda: service.control()["snapshots"], "a snapshot")
-    old = Service(cluster, "--format", 1)
-    old.refuses("configure", "--snapshot-age", "1s", saying="needs format 2")
 
 
 def sc6_a_forced_trim_frees_a_full_disk(cluster):
@@ -158,27 +156,9 @@ def an_operator_lists_and_closes_sessions(cluster):
     service.replay()
 
 
-def a_service_takes_the_step_to_format_2(cluster):
-    service = Service(cluster, "--format", 1)
-    service.serve()
-    caller = service.caller()
-    caller("call", "add 1")
-    service.snapshot()
-    service.refuses("sessions", saying="--format 2")
-    same(service.do("info")["format"], 1, "the format")
-    for word in "has format 2", "already":
-        check(word in service.do("upgrade", "--format", 2)["text"], "what the step says")
-    service.serve()
-    same(caller("call", "add 1"), ["2"], "the reply")
-    same([row["calls"] for row in service.do("sessions")["sessions"]], [2], "the session of format 1")
-    same((service.do("info")["format"], len(seniors(service))), (2, 1), "the format and the seniors")
-    service.replay()
-
-
 if __name__ == "__main__":
     main(*((test, nodes(1)) for test in (
         slow(sc2_a_wrong_build_stops_alone), slow(sc3_a_fatal_snapshot_spares_the_last_process),
         slow(sc3_a_suspect_snapshot_is_loaded_last), slow(sc3_a_backup_during_a_snapshot_shows_no_death),
         sc3_sigterm_casts_no_suspicion, sc5_a_snapshot_is_due_by_age, slow(sc6_a_forced_trim_frees_a_full_disk),
-        slow(an_overdue_timer_is_unhealthy), an_operator_lists_and_closes_sessions,
-        a_service_takes_the_step_to_format_2)))
+        slow(an_overdue_timer_is_unhealthy), an_operator_lists_and_closes_sessions)))

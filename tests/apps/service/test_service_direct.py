@@ -97,12 +97,6 @@ def an_answered_call_is_not_skipped(cluster):
     service.refuses("skip", offset, saying=f"offset {offset}")
 
 
-def format_1_logs_the_replies(cluster):
-    service = Service(cluster, "--format", 1)
-    serve(service, "runs")
-    same(call(service, "direct", calls=5000)["logged"], 5000, "the logged replies")
-
-
 def a_forked_child_cannot_join_a_run(cluster):
     service = Service(cluster)
     serve(service, "runs")
@@ -112,6 +106,6 @@ def a_forked_child_cannot_join_a_run(cluster):
 if __name__ == "__main__":
     main((replies_outlive_the_local_process, nodes()),
          *((test, nodes(1)) for test in (replies_can_be_larger_than_the_ring, a_replay_finds_a_wrong_direct_reply,
-                                         an_answered_call_is_not_skipped, format_1_logs_the_replies,
+                                         an_answered_call_is_not_skipped,
                                          slow(a_process_frees_acknowledged_replies), a_quiet_process_frees_its_outbox,
                                          a_forked_child_cannot_join_a_run)))

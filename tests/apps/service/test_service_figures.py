@@ -103,14 +103,6 @@ def the_calls_of_1000_remote_sessions_count(cluster):
     same((info["served_commands"], info["rejections"]), (2000, 1000), "the counts")
 
 
-def format_1_has_no_figures(cluster):
-    service = Service(cluster, "--format", 1)
-    service.serve()
-    service.call("echo")
-    same(service.do("info")["served_commands"], None, "the count")
-    check(b"needs format 2" in run(service.node, "service", "info", service.name).stdout, "the explanation")
-
-
 def both_views_of_top_have_them(cluster):
     service = Service(cluster)
     service.serve()
@@ -138,5 +130,5 @@ def a_row_shows_its_worst_state(cluster):
 if __name__ == "__main__":
     main(*((test, nodes(1)) for test in (commands_and_rejections_are_counted, slow(a_backlog_saturates_and_lags),
                                          slow(a_short_lag_is_true), slow(the_calls_of_1000_remote_sessions_count),
-                                         slow(format_1_has_no_figures), slow(both_views_of_top_have_them))),
+                                         slow(both_views_of_top_have_them))),
          (slow(a_row_shows_its_worst_state), nodes(3)))

@@ -23,20 +23,19 @@ def channel_bytes(driver):
 
 
 def queries_append_nothing(cluster):
-    for form in 1, 2:
-        service = Service(cluster, "--format", form)
-        service.serve()
-        service.append(b"add 7")
-        service.has_totals([7])
-        before = ends(service)
-        asker = service.caller(options=["queries"])
-        same(asker("queries", QUERIES, "offer", "total"), ["7"] * QUERIES, "the answers")
-        same(len(asker("queries", 3, "offer", "echo", "x" * 1_000_000)), 3, "the large answers")
-        asker.fails("EREJECTED", "query", "crash")
-        same(service.query("total"), "7", "the tool's answer")
-        check(0 < channel_bytes(asker) <= 256 << 10, f"the caller shares {channel_bytes(asker)} bytes")
-        asker.finish()
-        same(ends(service), before, f"the logs' ends in format {form}")
+    service = Service(cluster)
+    service.serve()
+    service.append(b"add 7")
+    service.has_totals([7])
+    before = ends(service)
+    asker = service.caller(options=["queries"])
+    same(asker("queries", QUERIES, "offer", "total"), ["7"] * QUERIES, "the answers")
+    same(len(asker("queries", 3, "offer", "echo", "x" * 1_000_000)), 3, "the large answers")
+    asker.fails("EREJECTED", "query", "crash")
+    same(service.query("total"), "7", "the tool's answer")
+    check(0 < channel_bytes(asker) <= 256 << 10, f"the caller shares {channel_bytes(asker)} bytes")
+    asker.finish()
+    same(ends(service), before, "the logs' ends")
 
 
 def a_standby_answers_with_every_call(cluster):

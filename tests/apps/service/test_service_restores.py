@@ -13,11 +13,12 @@ from cluster import Cluster, slow
 
 sys.path += [str(ROOT / "tests/compat"), str(ROOT / "tests/apps/kafka")]
 from brokers import leat  # noqa: E402
-from fixtures import HERE, unpack  # noqa: E402
+from fixtures import HERE, raised, unpack, unpack_backup  # noqa: E402
 from test_topics import records  # noqa: E402
 
 FOLDER, CALLS = HERE / "format14", 100
 SETTINGS = nodes(1) | {"cluster": "0b7d54e2-91c6-4f3a-8d27-6a4e1c9f5b08"}
+HALTED = {"cluster": json.loads((HERE / "halted/cluster.json").read_text())["cluster"]}
 
 
 def digest(service: Service) -> str:
@@ -47,6 +48,37 @@ def backup_format_7_restores(cluster: Cluster) -> None:
     shutil.unpack_archive(FOLDER / "backup.tar.xz", cluster.dir)
     run(cluster.start(), "restore", f"{cluster.dir}/backup")
     check_fixture(cluster)
+
+
+def check_halted(cluster: Cluster) -> None:
+    """It has added 1 and 2, and then answered with the clock. A further 10 has no output yet."""
+    service = Service(cluster, name="tally0")
+    service.start().becomes("halted").kill()
+    info = service.do("info")
+    same((info["state"], info["commands"]), ("halted", 11), "the service, which no process may change")
+    service.do("resume", "--accept-loss")
+    service.serve()
+    until(lambda: service.do("info")["format"] == 2, "the raise")
+    same(service.call("add 1"), "14", "the total")
+
+
+def sv13_a_halted_service_of_format_1_opens(cluster: Cluster) -> None:
+    unpack(cluster, HERE / "halted/cluster.tar.xz", arenas=False)
+    cluster.nodes[0].start()
+    raised(cluster.leader())
+    check_halted(cluster)
+
+
+def its_backup_restores(cluster: Cluster) -> None:
+    """Also up to a time before the difference, which writes the last control record again."""
+    run(node := cluster.start(), "restore", backup := unpack_backup(cluster, "halted"))
+    until_ns = next(row["time_ns"] for row in records(node, "--log", "tally0.in.0") if row.get("data") == "add 2")
+    check_halted(cluster)
+    run(node, "service", "rm", "tally0", "--yes")
+    run(node, "restore", backup, "--service", "tally0", "--until", "%d.%09d" % divmod(until_ns, 10**9))
+    service = Service(cluster, name="tally0")
+    service.serve()
+    same(service.call("add 1"), "4", "the total")
 
 
 def a_restored_service_has_no_process(cluster: Cluster) -> None:
@@ -123,4 +155,5 @@ def backups_under_a_load_of_runs(cluster: Cluster) -> None:
 
 if __name__ == "__main__":
     main((storage_format_14_opens, SETTINGS), (backup_format_7_restores, nodes(1)),
+         (slow(sv13_a_halted_service_of_format_1_opens), nodes(1) | HALTED), (slow(its_backup_restores), nodes(1)),
          (a_restored_service_has_no_process, nodes(1)), (slow(backups_under_a_load_of_runs), nodes()))

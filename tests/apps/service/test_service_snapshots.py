@@ -107,8 +107,12 @@ def format_1_opens(cluster, form=1):
     same(service.caller()("call", "cancel 5"), ["1"], "whether the timer existed")
     service.has_totals([2, 22, 222])
     until(lambda: service.control()["loaded"], "the snapshot to count as loaded")
+    until(lambda: service.do("info")["format"] == 2, "the raise")
+    check(7 in [row["session"] for row in service.do("sessions")["sessions"]], "the stored session is not listed")
+    service.snapshot()
+    service.serve(version=2)
+    same(service.call("add 0"), "222", "the total")
     service.replay(2)
-    same(service.do("info")["format"], form, "the format")
 
 
 def format_2_opens(cluster):

@@ -90,11 +90,12 @@ static int control_read(struct backup *backup, struct backup_log *log, struct co
 }
 
 /* The restore writes this whole record in the place of the last one. */
-static void control_replace(struct backup_log *log, const struct control *control)
+static void control_replace(struct backup_log *log, struct control *control)
 {
     static const struct control zeros;
     static uint8_t encoded[CONTROL_RECORD_BYTES];
     struct tag tag;
+    control->format = SERVICE_FORMAT;
     size_t length = control_encode(&zeros, 0, control, &tag, encoded);
     const struct tagged head = tagged_of(tag);
     log->last_bytes = sizeof(head) + length;

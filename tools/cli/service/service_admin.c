@@ -39,7 +39,6 @@ static const char create_help[] =
     "  --segment SIZE          file size of the commands and the output: 4MiB to 1GiB [16MiB]\n"
     "  --arena SIZE            memory of each of their replicas [four segments]\n" SETTINGS_HELP
     "  --allow GRANT,...       who else may use it: see leat service allow [nobody]\n"
-    "  --format 1              for processes with libleat-service 0.4 [2 at feature level 7]\n"
     "  --timeout TIME          [2m]\n"
     "\n"
     "example:\n"
@@ -237,9 +236,8 @@ static int grants_read(const struct cli_common *common, const char *const *texts
 
 struct creation {
     struct settings settings;
-    uint64_t replicas, segment_bytes, arena_bytes, timeout_ns, format;
-    bool has_segment, has_format;
-    bool has_replicas;
+    uint64_t replicas, segment_bytes, arena_bytes, timeout_ns;
+    bool has_segment, has_replicas;
     struct cli_list allow;
     struct grants grants;
     struct leat_log_entry logs[STORE_LOGS];
@@ -256,20 +254,6 @@ static uint64_t default_segment_bytes(const struct cli_common *common)
     uint64_t bytes = small ? small->segment_bytes : 16 * MIB;
     free(catalogue);
     return bytes;
-}
-
-static int format_check(const struct cli_common *common, const struct creation *create)
-{
-    if (create->has_format && (create->format == 0 || create->format > SERVICE_FORMAT))
-        return cli_usage(common, "--format is %" PRIu64 ", expected 1 or 2", create->format);
-    return create->format == 1 && create->settings.snapshot_age.value != 0
-               ? cli_usage(common, "--snapshot-age needs format 2")
-               : CLI_OK;
-}
-
-static bool needs_format_2(const struct creation *create)
-{
-    return (create->has_format && create->format == 2) || create->settings.snapshot_age.value != 0;
 }
 
 static int create_check(const struct cli_common *common, struct creation *create)
@@ -375,8 +359,6 @@ static int create_fail(const struct cli_common *common, const struct creation *c
 static int create_topics(const struct cli_common *common, struct creation *create)
 {
     char why[512] = "";
-    if (!create->has_format)
-        create->format = SERVICE_FORMAT;
     for (enum store_log log = create->found; log < STORE_LOGS; log++) {
         struct leat_topic_info topic = topic_of(common->operands[0], log, &create->logs[log]);
         topic.replicas = (uint32_t)create->replicas;
@@ -403,12 +385,12 @@ static int grants_store(const struct cli_common *common, const struct grants *gr
     return CLI_OK;
 }
 
-/* If a process has registered first, it may have applied commands in format 1. */
+/* If a process has registered first, it may have applied commands in format 1, and raises them. */
 static int found_control(struct store *own, struct control *draft, void *context)
 {
     struct creation *create = context;
-    if (own->control_end == 0 && create->format > 1) {
-        draft->format = draft->first_format = create->format;
+    if (own->control_end == 0) {
+        draft->first_format = SERVICE_FORMAT;
         draft->epoch = 1;
     }
     return settings_to_control(own, draft, &create->settings);
@@ -425,11 +407,6 @@ static int create_finish(const struct cli_common *common, struct creation *creat
     if (exit_code != CLI_OK)
         return exit_code;
     int rc = control_change(&store, found_control, create);
-    if (rc == LEAT_OK && create->format > greater(store.control.format, 1) &&
-        (rc = step_format(&store)) == LEAT_OK)
-        rc = control_change(&store, settings_to_control, &create->settings);
-    if (rc == LEAT_EVERSION && !needs_format_2(create))
-        rc = LEAT_OK; /* that process needs format 1 */
     return rc == LEAT_OK ? change_done(common, "is created")
                          : change_fail(common, rc, store.why, true);
 }
@@ -444,7 +421,6 @@ int cli_service_create(int count, char **arguments)
         {"segment", CLI_SIZE, &create.segment_bytes, &create.has_segment},
         {"arena", CLI_SIZE, &create.arena_bytes, NULL},
         {"allow", CLI_LIST, &create.allow, NULL},
-        {"format", CLI_NUMBER, &create.format, &create.has_format},
         {"timeout", CLI_SECONDS, &create.timeout_ns, NULL},
         SETTINGS_OPTIONS(create.settings),
     };
@@ -457,8 +433,6 @@ int cli_service_create(int count, char **arguments)
         exit_code = create_check(&common, &create);
     if (exit_code == CLI_OK)
         exit_code = cli_view_refresh(&common);
-    if (exit_code == CLI_OK)
-        exit_code = format_check(&common, &create);
     if (exit_code == CLI_OK)
         exit_code = create_survey(&common, &create);
     if (exit_code == CLI_OK)
@@ -482,9 +456,6 @@ static int configure(const struct cli_common *common, struct settings *settings)
         exit_code = settings_to_logs(common, settings, service.logs);
     if (exit_code != CLI_OK)
         return exit_code;
-    if (settings->snapshot_age.value != 0 && store.control.format < 2)
-        return service_fail(common, LEAT_EVERSION,
-                            "--snapshot-age needs format 2: see leat service upgrade --format");
     for (enum store_log log = 0; log < STORE_CTL; log++) {
         const struct leat_topic_info topic = topic_of(service.name, log, &service.logs[log]);
         if (topic.settings.retention_bytes == before.logs[log].retention_bytes &&

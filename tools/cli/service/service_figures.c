@@ -57,8 +57,7 @@ void service_figures_print(const struct survey *survey)
     char texts[3][32];
     if (!is_measured(figures)) {
         if (survey->processes > survey->loading && survey->store.control.halt.kind == FAULT_NONE)
-            puts(survey->format < 2 ? "speed          not known: that needs format 2"
-                                    : "speed          not known: that needs libleat-service 0.6");
+            puts("speed          not known: that needs libleat-service 0.6");
         return;
     }
     printf("commands       %" PRIu64 " since the oldest process serves; %" PRIu64 " rejected\n",

@@ -44,15 +44,12 @@ static const char skip_help[] =
 
 static const char upgrade_help[] =
     "usage: leat service upgrade NAME VERSION [--force] [--timeout TIME] [--json]\n"
-    "       leat service upgrade NAME --format 2 [--timeout TIME] [--json]\n"
     "\n"
     "Switches the service's logic to VERSION, at one offset for all processes. This is permanent.\n"
     "First restart each process with a program that has VERSION. If an old process was just\n"
     "killed, the command waits a few seconds until it is no longer listed.\n"
     "\n"
-    "  --force     switch although no process runs, or one is too old and will stop\n"
-    "  --format 2  instead, raise a service of release 0.4 to the current format. This is\n"
-    "              permanent, and needs feature level 7 and the new library in every process\n"
+    "  --force  switch although no process runs, or one is too old and will stop\n"
     "\n"
     "example:\n"
     "  leat service upgrade exchange 2\n";
@@ -90,8 +87,8 @@ struct step {
     int (*run)(struct step *step);   /* returns a library's error */
     uint64_t number, timeout_ns;
     bool flag;
-    bool has_timer, has_session, has_format;
-    uint64_t timer, session, format;
+    bool has_timer, has_session;
+    uint64_t timer, session;
     cJSON *result;
     char text[320];
 };
@@ -175,34 +172,9 @@ static int skip_run(struct step *step)
     return step_skip(&store, step->number, kind, step->has_timer ? step->timer : step->session);
 }
 
-static int upgrade_check(struct step *step)
-{
-    if (!step->has_format)
-        return CLI_OK;
-    step->number_name = NULL;
-    if (step->flag || step->common.operand_count > 1)
-        return cli_usage(&step->common, "--format takes neither a VERSION nor --force");
-    return step->format == SERVICE_FORMAT
-               ? CLI_OK
-               : cli_usage(&step->common, "--format is %" PRIu64 ", expected %u", step->format,
-                           SERVICE_FORMAT);
-}
-
-/* A script that is run again has what it asked for. */
-static int format_run(struct step *step)
-{
-    int rc = step_format(&store);
-    cli_add_number(step->result, "format", step->format);
-    SAY(step, "the service has format %" PRIu64 "%s", step->format,
-        rc == LEAT_EEXISTS ? " already" : "");
-    return rc == LEAT_EEXISTS ? LEAT_OK : rc;
-}
-
 static int upgrade_run(struct step *step)
 {
     uint64_t offset = 0;
-    if (step->has_format)
-        return format_run(step);
     int rc = step_upgrade(&store, step->number, step->flag, &offset);
     cli_add_number(step->result, "offset", offset);
     SAY(step, "version %" PRIu64 " applies from offset %" PRIu64, step->number, offset);
@@ -269,9 +241,7 @@ int cli_service_upgrade(int count, char **arguments)
 {
     struct step step = {.common = {.name = "service upgrade", .help = upgrade_help},
                         .number_name = "VERSION",
-                        .options = {[1] = {"force", CLI_FLAG, &step.flag, NULL},
-                                    {"format", CLI_NUMBER, &step.format, &step.has_format}},
-                        .check = upgrade_check,
+                        .options = {[1] = {"force", CLI_FLAG, &step.flag, NULL}},
                         .run = upgrade_run};
     return step_main(&step, count, arguments);
 }

@@ -178,7 +178,7 @@ pub(super) fn number_of(result: i64) -> Result<Option<u64>> {
         1.. => Ok(Some(result as u64)),
         _ if result == i64::from(EAGAIN) => Ok(None),
         _ if result == i64::from(sys::EVERSION) => {
-            Err(failure(sys::EVERSION, b"a deadline needs the service's format 2: see 'leat service upgrade'"))
+            Err(failure(sys::EVERSION, b"a deadline needs the service's format 2: see 'leat service info'"))
         }
         _ => Err(Code(result as i32).into()),
     }

@@ -96,7 +96,7 @@ final class Session {
     /** For an offer's error. */
     static LeatException refusal(long rc) {
         return new LeatException((int) rc, 0,
-            rc == Abi.EVERSION ? "a deadline needs the service's format 2: see 'leat service upgrade'"
+            rc == Abi.EVERSION ? "a deadline needs the service's format 2: see 'leat service info'"
                 : rc == Abi.ENOSESSION ? "the session has ended" : "");
     }
 
