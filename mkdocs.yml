@@ -80,7 +80,6 @@ nav:
       - reference/audit-lines.md
       - reference/limits.md
       - reference/performance.md
-      - reference/older-releases.md
   - Internals:
       - internals/README.md
       - adr/README.md

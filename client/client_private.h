@@ -91,7 +91,7 @@ enum client_state { CLIENT_DOWN, CLIENT_ASKED, CLIENT_MAPPED, CLIENT_UP, CLIENT_
  */
 enum client_identity { CLIENT_ID_GOOD, CLIENT_ID_SPENT, CLIENT_ID_FRESH };
 
-/* Of a node whose workers sleep (base/local/ring.h). */
+/* See base/local/ring.h. */
 struct client_doorbells {
     bool are_open;
     bool worker_sleeps; /* they are open, and the worker needs its own rung */
@@ -134,7 +134,6 @@ struct client_log {
     bool watched;
     int16_t reopened;                         /* the new node's answer to a request for it */
     uint32_t readers;                         /* open ones */
-    uint64_t wake_attach_count;               /* when the node was asked to wake for it; 0: never */
     uint64_t writer_epoch;                    /* that appends carry */
     const struct leat_arena_header *header;   /* one page, of the newest attach; NULL: released */
     struct leat_lineage_stamp released_stamp; /* of that header */
@@ -207,12 +206,9 @@ struct leat_client {
     uint16_t batch_markers;
     uint64_t batch_frames_bytes; /* what it takes in the log */
 
-    uint64_t txn_count;          /* that were started */
-    struct client_txn *txn;      /* NULL: none was begun yet */
-    uint64_t level_attach_count; /* when the node was last known to have feature level 3 */
+    uint64_t txn_count;     /* that were started */
+    struct client_txn *txn; /* NULL: none was begun yet */
     struct leat_decompressor decompressor;
-    bool has_owners; /* the cluster has feature level 4 */
-    bool has_chains; /* every node can judge LEAT_CHAINED */
 
     struct client_log *logs;
     uint32_t log_count;
@@ -230,7 +226,6 @@ struct leat_client {
     uint64_t wake_look_count;   /* how often the timer was set for that look */
     uint32_t wake_checks;       /* of the socket, since the look before that one */
     uint64_t wake_attach_count; /* that wake_event is of */
-    uint64_t wake_armed;
     struct leat_spin spin;
     uint64_t wake_follows;       /* leat_ring_log_bit() of the logs that are watched or read */
     uint64_t wake_unread_ns;     /* since when a log has news that no call has seen; 0: none has */
@@ -348,9 +343,6 @@ static inline int client_check_wait(const struct leat_client *client)
 /* Keys of client_task_attempt(). A log's id is added to the first two. */
 #define CLIENT_ATTEMPT_LOG    (1ull << 32)
 #define CLIENT_ATTEMPT_APPEND (2ull << 32)
-#define CLIENT_ATTEMPT_LEVEL  (3ull << 32)
-#define CLIENT_ATTEMPT_OWNERS (16ull << 32)
-#define CLIENT_ATTEMPT_WAKE   (4ull << 32)
 
 /* ---- lineage.c ---- */
 
@@ -462,8 +454,8 @@ void client_logs_begin(struct leat_client *client);
 struct client_wish {
     enum leat_ring_kind kind;
     bool conditional;
-    bool keyed;     /* see client_require_level() */
-    uint8_t traits; /* enum leat_ring_trait; see client_require_owners() */
+    bool keyed;
+    uint8_t traits; /* enum leat_ring_trait */
     uint64_t condition;
     union {
         uint64_t offset;      /* RESTORED: the one that the record must get */
@@ -483,6 +475,13 @@ static inline struct client_wish wish_of_one(enum leat_ack ack, uint64_t timeout
                                 .ack = ack,
                                 .timeout_ns = timeout_ns,
                                 .user = user};
+}
+
+/* For a wish whose `ack` has LEAT_STORED. */
+static inline void wish_stored(struct client_wish *wish)
+{
+    wish->ack &= ~LEAT_STORED;
+    wish->keyed = true;
 }
 
 static inline bool client_may_hold(const struct leat_client *client, size_t length)
@@ -537,14 +536,8 @@ void client_tail_close(struct leat_client *client, struct client_log *log);
 int client_batch_reserve(struct leat_client *client, size_t length, bool keyed, void **ret_bytes);
 int client_batch_reserve_compressed(struct leat_client *client, size_t length, void **ret_bytes);
 
-/* ---- level.c and txn.c ---- */
+/* ---- txn.c ---- */
 
-/* Before the first transaction or keyed record of an attach: see leat_txn_begin. */
-int client_require_level(struct leat_client *client);
-/* The same for owner epochs and stamps, which need feature level 4. */
-int client_require_owners(struct leat_client *client);
-/* For a wish whose `ack` has LEAT_STORED. */
-int client_wish_stored(struct leat_client *client, struct client_wish *wish);
 /* Adds a record to the open transaction. Its bytes are to be written before the next call. */
 int client_txn_reserve(struct leat_client *client, uint32_t log_id, size_t length, bool keyed,
                        void **ret_bytes);

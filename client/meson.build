@@ -7,7 +7,7 @@ client_sources = files(
   'connection/log.c', 'connection/release.c', 'connection/request.c', 'connection/session.c', 'connection/sleep.c',
   'connection/extension.c', 'connection/local.c', 'connection/task.c', 'connection/wake.c',
   'append/append.c', 'append/batch.c', 'append/message.c', 'append/order.c', 'append/poll.c', 'append/restore.c', 'append/results.c',
-  'append/chain.c', 'append/close.c', 'append/level.c', 'append/linger.c',
+  'append/chain.c', 'append/close.c', 'append/linger.c',
   'append/stamp.c', 'append/txn.c',
   'read/reader.c', 'read/reader_bytes.c', 'read/reader_memory.c',
   'read/reader_ahead.c', 'read/reader_open.c', 'read/reader_seek.c', 'read/tail.c',
@@ -34,7 +34,7 @@ libleat = both_libraries('leat', client_sources, call_sources,
   version: '0.1.0', soversion: '0', install: true)
 install_headers('../include/leat/leat.h', '../include/leat/error.h', '../include/leat/txn.h',
   '../include/leat/cluster.h', '../include/leat/topic.h', '../include/leat/stream.h', '../include/leat/group.h',
-  '../include/leat/async.h', '../include/leat/admin.h', '../include/leat/bulk.h', '../include/leat/names.h',
+  '../include/leat/async.h', '../include/leat/admin.h', '../include/leat/bulk.h',
   '../include/leat/owner.h', '../include/leat/tier.h', '../include/leat/channel.h', '../include/leat/bookmark.h',
   subdir: 'leat')
 # Our own programs and tests link the archive as it is built, with all its names.

@@ -15,18 +15,6 @@
 #include "topics.h"
 #include "worker.h"
 
-/* Chains change no stored format, so they need no feature level. */
-static bool nodes_know_chains(const struct node_log *log)
-{
-    const struct peer_table *peers = log->table->peers;
-    for (unsigned i = 0; i < peers->count; i++) {
-        if (peers->all[i].node_id != 0 && !peers->all[i].is_client &&
-            peers->all[i].wire_version < LEAT_WIRE_VERSION_CUT)
-            return false;
-    }
-    return true;
-}
-
 static int command_log_fd(struct node_command *command, struct node_log *log)
 {
     /* a descriptor that can only read, of a file that only this uid can open (H2) */
@@ -36,9 +24,6 @@ static int command_log_fd(struct node_command *command, struct node_log *log)
     if (command->descriptor < 0)
         return LEAT_ESYSTEM;
     unsigned verbs;
-    if (command->rings && command->position != LEAT_CONTROL_READS_ACTIVE) /* LG3 */
-        log->pages.older_users[command->rings->connection / 64] |=
-            1ull << command->rings->connection % 64;
     int rc = log_user_verbs(log, command->user, &verbs);
     if (rc == LEAT_OK && !(verbs & LEAT_ACCESS_READ)) /* it has changed since it was judged */
         rc = LEAT_EAGAIN;
@@ -49,7 +34,7 @@ static int command_log_fd(struct node_command *command, struct node_log *log)
     }
     revocation_note_reader(log, command);
     command->ret_offset = verbs;
-    command->ret_position = nodes_know_chains(log) ? LEAT_CONTROL_CHAINS : 0;
+    command->ret_position = LEAT_CONTROL_CHAINS;
     return rc;
 }
 
@@ -180,8 +165,6 @@ static int command_of_log(struct node_worker *worker, struct node_log *log,
         clients_use_log(log, command->rings);
     switch (command->kind) {
     case NODE_COMMAND_LOG:
-        if (command->needs_flat && !fold_forbid(log))
-            return mirrors_park(worker, command);
         return command_log_fd(command, log);
     case NODE_COMMAND_SEGMENT:
         return log_answer_remote(log, command, &rc) ? rc : command_segment_fd(worker, command, log);

@@ -57,7 +57,7 @@ int leat_node_format(const struct leat_config *config, struct leat_new_cluster f
     struct leat_format_config format = {
         .cluster = config->cluster,
         .member_count = config->node_count,
-        .founding_level = founding.feature_level,
+        .founding_level = founding.feature_level ? founding.feature_level : LEAT_FEATURE_LEVEL_MAX,
         .log_count = 2,
         .logs = {{.log_id = 0,
                   .entry_bytes_max = LEAT_SEGMENT_BYTES_MIN / 4 - LEAT_FRAME_HEADER_BYTES,

@@ -103,7 +103,6 @@ static void pass_take_probe(struct node_worker *worker, unsigned index,
 {
     uint32_t fingerprints[NODE_CLIENTS_MAX];
     uint32_t count = handover_fingerprints(&worker->clients, fingerprints);
-    worker->peers.oldest_library = handover_oldest_library(&worker->clients);
     peers_take_probe(&worker->peers, index, view, fingerprints, count);
 }
 

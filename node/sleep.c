@@ -116,8 +116,7 @@ static uint64_t sleep_deadline_ns(const struct node_sleep *sleep)
         longest_ns = earlier(longest_ns, SLEEP_TICK_NS);
     uint64_t until_ns = earlier(env->now_ns + longest_ns, worker->logs.due_next_ns);
     until_ns = earlier(until_ns, earlier(worker->logs.walks.due_ns, worker->peers.probe_due_ns));
-    if (worker->requests.admin && (worker->peers.directory.feature_level != 0 || env->recovery ||
-                                   worker->requests.admin->is_founding))
+    if (worker->requests.admin)
         until_ns = earlier(until_ns, worker->requests.admin->plan_due_ns);
     if (worker->logs.pages.sweep_left > 0)
         return env->now_ns;

@@ -80,9 +80,8 @@ static void status_fill_peers(struct node_worker *worker, struct node_status *st
         status->peers[at].known = link->known;
         status->peers[at].refused = link->refused;
         status->peers[at].heard = link->known && peers_is_live(&worker->peers, peer);
-        status->peers[at].feature_level =
-            peers_ignores_probes(peer) ? LEAT_FEATURE_LEVEL_FIRST : peer->feature_level;
-        status->peers[at].oldest_library = peer->oldest_library;
+        status->peers[at].feature_level = peer->feature_level;
+        status->peers[at].is_too_old = peer->too_old_incarnation != 0;
         status->peers[at].relay_id = peer->via != 0 ? worker->peers.all[peer->via - 1].node_id : 0;
         status->peers[at].worker_count = peer->worker_count;
         status->peers[at].incarnation = link->incarnation;
@@ -211,8 +210,6 @@ static void status_fill_node(struct node_worker *worker, struct node_status *sta
     status->disk = usage_disk(&worker->logs, status->node_id);
     if (status->cluster)
         usage_space(&worker->logs, &status->catalogue, &status->space);
-    status->oldest_library = handover_oldest_library(&worker->clients);
-    status->is_founding = worker->requests.admin && worker->requests.admin->is_founding;
     status_fill_peers(worker, status);
     status_fill_encryption(worker->env.keyring, status);
 }

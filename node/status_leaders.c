@@ -84,8 +84,7 @@ static void figures_answer(struct node_worker *worker, unsigned index,
 static bool link_can_answer(const struct peer_table *peers, unsigned index, unsigned other)
 {
     const struct node_peer *peer = &peers->all[index];
-    return peer->node_id != 0 && !peer->is_client &&
-           peer->wire_version >= LEAT_WIRE_VERSION_FITNESS && peers_is_live(peers, peer) &&
+    return peer->node_id != 0 && !peer->is_client && peers_is_live(peers, peer) &&
            link_is_needed(peers, peer, other) && peer->links[other].known;
 }
 

@@ -187,7 +187,7 @@ static int64_t clock_follow(struct leat_cluster_clock *clock, const struct clock
 
 /* No majority of the wall clocks agrees. A time that is set runs on the monotonic clock. */
 static int64_t clock_coast(struct leat_cluster_clock *clock, const struct clock_view *view,
-                           uint64_t now_ns, enum leat_clock_reach reach)
+                           uint64_t now_ns)
 {
     bool replied = view->wall_count >= leat_quorum_size(clock->member_count);
     uint64_t wait_ns = replied ? LEAT_CLOCK_DISAGREE_NS : LEAT_CLOCK_UNANSWERED_NS;
@@ -196,7 +196,7 @@ static int64_t clock_coast(struct leat_cluster_clock *clock, const struct clock_
         return clock_set(clock, now_ns, view->confirmed[0], LEAT_CLOCK_CONFIRMED);
     uint64_t guess_ns = clock_guess(clock, view, now_ns);
     bool waited = clock->linked_ns != 0 && now_ns - clock->linked_ns >= wait_ns;
-    if (clock->state == LEAT_CLOCK_UNSET ? waited || (reach == LEAT_CLOCK_MUTE && !replied)
+    if (clock->state == LEAT_CLOCK_UNSET ? waited
                                          : replied && clock_is_correction(clock, now_ns, guess_ns))
         return clock_set(clock, now_ns, guess_ns, LEAT_CLOCK_PROVISIONAL);
     return 0;
@@ -222,7 +222,7 @@ int64_t leat_cluster_clock_update(struct leat_cluster_clock *clock, uint64_t now
     if (reach != LEAT_CLOCK_ALONE && clock->linked_ns == 0)
         clock->linked_ns = now_ns;
     int64_t step_ns = backed >= 0 ? clock_follow(clock, &view, now_ns, view.walls[backed])
-                                  : clock_coast(clock, &view, now_ns, reach);
+                                  : clock_coast(clock, &view, now_ns);
     /* In a cluster the doubt stays, because the later clock may only have gone out of sight. */
     clock->doubtful =
         clock->state == LEAT_CLOCK_PROVISIONAL &&

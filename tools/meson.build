@@ -15,7 +15,7 @@ subdir('cli/standby')
 leat = executable('leat', 'cli/leat.c', standby_sources, standby_promote_sources,
   'cli/common/errors.c', 'cli/common/leat_arguments.c', 'cli/common/leat_input.c', 'cli/common/leat_options.c',
   'cli/common/leat_quorum.c', 'cli/common/leat_text.c', 'cli/common/leat_view.c', 'cli/common/leat_wait.c',
-  'cli/common/request_errors.c', 'cli/common/requests.c', 'cli/common/founding_level.c',
+  'cli/common/request_errors.c', 'cli/common/requests.c',
   'cli/records/append_message.c', 'cli/records/append_report.c', 'cli/records/leat_append.c',
   'cli/records/leat_tail.c', 'cli/records/leat_tail_start.c', 'cli/records/tail_output.c', 'cli/records/tail_topic.c',
   'cli/records/tail_bookmarks.c', 'cli/records/tail_contact.c', 'cli/records/tail_end.c',

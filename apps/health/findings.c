@@ -9,6 +9,7 @@
 const struct health_kind health_kinds[HEALTH_PROBLEMS] = {
     [HEALTH_CONFLICT] = {"conflict", "conflicts", NULL, false},
     [HEALTH_CERTIFICATE] = {"certificate", "certificates", NULL, false},
+    [HEALTH_TOO_OLD] = {"too-old", "too_old", NULL, false},
     [HEALTH_DOWN] = {"down", "down", NULL, false},
     [HEALTH_DISK_FULL] = {"disk-full", "disk_full", NULL, false},
     [HEALTH_DISK_STUCK] = {"disk-stuck", "disk_stuck", NULL, false},

@@ -75,7 +75,7 @@ static cJSON *nodes_finding(const struct judge *judge, enum health_problem probl
 
 static void node_check(struct judge *judge, const cJSON *node, uint64_t own_id)
 {
-    static const enum health_problem flags[] = {HEALTH_DISK_FULL, HEALTH_DISK_STUCK,
+    static const enum health_problem flags[] = {HEALTH_TOO_OLD, HEALTH_DISK_FULL, HEALTH_DISK_STUCK,
                                                 HEALTH_UNREPORTED};
     uint64_t id = leat_json_number(node, "id");
     const char *state = leat_json_string(node, "state");

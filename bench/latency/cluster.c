@@ -54,7 +54,7 @@ static void write_config(const struct options *options, unsigned id, const char 
 static void format_node(const struct options *options, unsigned node)
 {
     char path[PATH_BYTES + 16], error[768] = "";
-    struct leat_new_cluster founding = {.feature_level = LEAT_FEATURE_LEVEL_MAX};
+    struct leat_new_cluster founding = {0};
     snprintf(path, sizeof(path), "%s/%u.yaml", options->directory, node + 1);
     write_config(options, node + 1, path);
     must(leat_config_read(path, &configs[node], error, sizeof(error)), error);

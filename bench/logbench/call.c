@@ -181,20 +181,6 @@ static int measure(const struct bench_options *options, const char *socket, cons
     return failed;
 }
 
-/* A new cluster reaches its feature level only after its first election. */
-static int private_start(const struct bench_options *options, struct bench_cluster *cluster)
-{
-    if (cluster_start(options, cluster))
-        return 1;
-    const uint64_t end_ns = leat_clock_monotonic_ns() + DEPLOYED_SETUP_NS;
-    while (echo_obstacle(cluster->sockets[cluster->leader], true)) {
-        if (bench_interrupted || leat_clock_monotonic_ns() > end_ns)
-            return bench_fail("the cluster's feature level", LEAT_EDEADLINE);
-        usleep(10000);
-    }
-    return 0;
-}
-
 int call_run(struct bench_options *options, struct bench_cluster *cluster)
 {
     const struct bench_call_options *call = &options->call;
@@ -204,7 +190,7 @@ int call_run(struct bench_options *options, struct bench_cluster *cluster)
     struct echo echo = {0};
     options->no_pin = true; /* any node may lead the service's logs */
     int failed = input_password(options) || input_commands(options, &commands) ||
-                 (is_private && private_start(options, cluster));
+                 (is_private && cluster_start(options, cluster));
     if (is_private)
         socket = cluster->sockets[cluster->leader];
     if (!failed && !call->service) {

@@ -67,30 +67,10 @@ static int process_start(struct echo *echo, double spin_seconds)
     return echo->pid < 0 ? bench_fail("the echo's process", LEAT_ESYSTEM) : !is_ready;
 }
 
-const char *echo_obstacle(const char *socket, bool is_remote)
-{
-    cJSON *status;
-    int rc = leat_json_ask(leat_cluster_status, socket, &status);
-    uint64_t level = leat_json_number(status, "feature_level");
-    cJSON_Delete(status);
-    if (rc != LEAT_OK)
-        return leat_error_text(rc);
-    if (is_remote && level < LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2)
-        return "remote calls need feature level 7: see leat node upgrade";
-    return level < LEAT_FEATURE_LEVEL_PACKED
-               ? "services need feature level 6: see leat node upgrade"
-               : NULL;
-}
-
 int echo_start(struct echo *echo, const char *socket, bool is_remote, double spin_seconds)
 {
-    const char *obstacle = echo_obstacle(socket, is_remote);
     char *output;
     *echo = (struct echo){.socket = socket};
-    if (obstacle) {
-        (void)fprintf(stderr, "logbench: cannot create the echo: %s\n", obstacle);
-        return 1;
-    }
     deployed_name(echo->name);
     const char *words[] = {"leat",
                            "service",

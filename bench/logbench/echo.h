@@ -14,10 +14,6 @@ struct echo {
     pid_t pid;
 };
 
-/* Creating a service would raise a cluster's feature level to 6, which cannot be undone. Returns
- * NULL if that is not needed, and otherwise the reason. */
-const char *echo_obstacle(const char *socket, bool is_remote);
-
 /* Each returns 0, or 1 after a line on stderr. */
 
 /* With `is_remote`, every login of the gateways may call it. Stop it also if this fails. */

@@ -168,25 +168,7 @@ static const struct setting {
     [OPTION_HELP] = {"help", .flag = &wants_help},
 };
 
-/* Those after --inflight were unique prefixes in a release. */
-static const struct leat_alias aliases[] = {{"-h", "help"},
-                                            {"--inflight", "in-flight"},
-                                            {"--infligh", "in-flight"},
-                                            {"--inflig", "in-flight"},
-                                            {"--infli", "in-flight"},
-                                            {"--infl", "in-flight"},
-                                            {"--inf", "in-flight"},
-                                            {"--c", "clients"},
-                                            {"--d", "directory"},
-                                            {"--f", "fault"},
-                                            {"--he", "help"},
-                                            {"--id", "idle"},
-                                            {"--idl", "idle"},
-                                            {"--p", "profile"},
-                                            {"--pa", "pace"},
-                                            {"--se", "seconds"},
-                                            {"--t", "throttle"},
-                                            {0}};
+static const struct leat_alias aliases[] = {{"-h", "help"}, {"--inflight", "in-flight"}, {0}};
 
 #define BIT(code) (1ull << (code))
 

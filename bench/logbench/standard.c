@@ -142,13 +142,7 @@ static int call_point_run(struct bench_options *run, const struct echo *echo)
 static int calls_run(const struct bench_options *options, cJSON *findings)
 {
     const size_t count = sizeof(call_points) / sizeof(call_points[0]);
-    const char *obstacle = echo_obstacle(options->attach, false);
     struct echo echo;
-    if (obstacle) {
-        (void)fprintf(stderr, "logbench: warning: calls are not measured: %s\n", obstacle);
-        cJSON_AddStringToObject(findings, "calls_left_out", obstacle);
-        return 0;
-    }
     progress(options, "creating the echo");
     int failed = echo_start(&echo, options->attach, false, 0);
     for (size_t i = 0; i < 2 * count && !failed; i++) {

@@ -369,7 +369,7 @@ void micro_node_leader_forwarded(uint32_t count)
         start();
     if (!node.remote.rings) {
         attach(&node.remote, node.workers[2]);
-        while (node.workers[2]->peers.all[0].wire_version == 0)
+        while (node.workers[2]->peers.all[0].feature_level == 0)
             round_of_passes(SETTLE_NS); /* until a probe has told it that the leader reads packs */
         appends(&node.remote, 1, LEAT_LEVEL_DURABLE, -1, 1, 1); /* opens the session */
     }

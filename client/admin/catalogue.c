@@ -32,14 +32,13 @@ static int tables_read(const struct client_reply *reply, struct client_catalogue
         return LEAT_EPROTO;
     catalogue->count = (uint32_t)reply->head.position;
     catalogue->feature_level = (uint32_t)reply->head.offset;
-    catalogue->has_labels = reply->head.offset >= LEAT_FEATURE_LEVEL_TOPICS;
     catalogue->title_count = 0;
     ssize_t rows_bytes = (ssize_t)(catalogue->count * sizeof(catalogue->rows[0]));
     ssize_t labels_bytes = (ssize_t)(catalogue->count * sizeof(catalogue->labels[0]));
     if (pread(descriptor, catalogue->rows, (size_t)rows_bytes, 0) != rows_bytes)
         return LEAT_EPROTO;
-    if (!catalogue->has_labels)
-        return LEAT_OK;
+    if (catalogue->feature_level < LEAT_FEATURE_LEVEL_FLOOR)
+        return LEAT_OK; /* the rows suffice to find a log */
     ssize_t titles_bytes =
         pread(descriptor, catalogue->titles, sizeof(catalogue->titles), rows_bytes + labels_bytes);
     if (titles_bytes < 0 ||
@@ -65,8 +64,7 @@ static int catalogue_fetch(const char *socket, struct client_catalogue *catalogu
         if (catalogue->rows[i].flags & LEAT_CATALOGUE_DELETED)
             continue;
         catalogue->rows[kept] = catalogue->rows[i];
-        if (catalogue->has_labels)
-            catalogue->labels[kept] = catalogue->labels[i];
+        catalogue->labels[kept] = catalogue->labels[i];
         client_entry_fill(&catalogue->rows[kept], &catalogue->entries[kept]);
         kept++;
     }
@@ -76,15 +74,16 @@ static int catalogue_fetch(const char *socket, struct client_catalogue *catalogu
 
 int client_catalogue_read(const char *socket, struct client_catalogue *catalogue)
 {
-    int rc = catalogue_fetch(socket, catalogue);
-    if (rc != LEAT_OK || catalogue->count == 0)
-        return rc != LEAT_OK ? rc : LEAT_EPROTO;
-    const struct leat_labelled_rows table = client_labelled(catalogue);
-    if (!catalogue->has_labels)
-        leat_labels_convert(&table, &(struct leat_uuid){{0}});
-    for (uint32_t i = 0; i < catalogue->count && !catalogue->has_labels; i++)
-        catalogue->labels[i].history = 0;
-    return LEAT_OK;
+    uint64_t deadline_ns = client_deadline(client_now_ns(), CLIENT_ATTACH_NS);
+    for (;; client_sleep(10 * CLIENT_MS)) {
+        int rc = catalogue_fetch(socket, catalogue);
+        if (rc != LEAT_OK || catalogue->count == 0)
+            return rc != LEAT_OK ? rc : LEAT_EPROTO;
+        if (catalogue->feature_level >= LEAT_FEATURE_LEVEL_FLOOR)
+            return LEAT_OK;
+        if (client_is_late(deadline_ns))
+            return LEAT_ENOLEADER;
+    }
 }
 
 int leat_logs(const char *socket, struct leat_log_entry *entries, size_t max, size_t *ret_count)
@@ -241,14 +240,12 @@ static int protect(const char *socket, const struct client_catalogue *catalogue,
         return 1;
     if (row->retention_ns != 0)
         return leat_is_restoring(row->retention_ns) ? LEAT_EAGAIN : LEAT_ERETENTION;
-    int rc = catalogue->feature_level < LEAT_FEATURE_LEVEL_SERVICES
-                 ? LEAT_EVERSION
-                 : client_topic_ask(socket, &(struct leat_catalogue_row){.log_id = row->log_id},
-                                    &(struct leat_topic_request){.operation = LEAT_TOPIC_PROTECT},
-                                    PROTECT_NS, NULL, NULL, 0);
+    int rc = client_topic_ask(socket, &(struct leat_catalogue_row){.log_id = row->log_id},
+                              &(struct leat_topic_request){.operation = LEAT_TOPIC_PROTECT},
+                              PROTECT_NS, NULL, NULL, 0);
     if (rc == LEAT_OK || row->retention_bytes == 0)
         return rc == LEAT_OK;
-    return rc == LEAT_EVERSION || rc == LEAT_EPERM || rc == LEAT_EINVAL ? LEAT_ERETENTION : rc;
+    return rc == LEAT_EPERM || rc == LEAT_EINVAL ? LEAT_ERETENTION : rc;
 }
 
 int leat_log_protect(const char *socket, uint32_t log, uint64_t *ret_limit_bytes)
@@ -269,10 +266,9 @@ int client_log_fork(const char *socket, uint32_t log, const struct leat_fork *fo
 {
     struct leat_catalogue_row row = {.log_id = log};
     leat_fork_put(fork, &row);
-    int rc = client_topic_ask(socket, &row,
-                              &(struct leat_topic_request){.operation = LEAT_TOPIC_NEW_HISTORY},
-                              CHANGE_NS, NULL, explanation, explanation_bytes);
-    return rc == LEAT_EPROTO ? LEAT_EVERSION : rc; /* an older node calls the request malformed */
+    return client_topic_ask(socket, &row,
+                            &(struct leat_topic_request){.operation = LEAT_TOPIC_NEW_HISTORY},
+                            CHANGE_NS, NULL, explanation, explanation_bytes);
 }
 
 int leat_log_new_history(const char *socket, uint32_t log, char *explanation,

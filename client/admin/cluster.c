@@ -10,7 +10,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/local/library_level.h"
 #include "client_private.h"
 #include "include/client/catalogue.h"
 
@@ -125,19 +124,6 @@ static int row_fill(const struct leat_new_node *node, struct leat_node_row *row,
     return LEAT_OK;
 }
 
-int client_check_level(const char *socket, uint32_t level, const char *feature, char *explanation,
-                       size_t explanation_bytes)
-{
-    struct client_catalogue *catalogue = malloc(sizeof(*catalogue));
-    int rc = catalogue ? client_catalogue_read(socket, catalogue) : LEAT_ENOMEM;
-    if (rc == LEAT_OK && catalogue->feature_level < level)
-        rc = client_invalid(explanation, explanation_bytes,
-                            "%s needs feature level %u: run 'leat node upgrade' first", feature,
-                            level);
-    free(catalogue);
-    return rc;
-}
-
 /* ---- nodes ---- */
 
 int leat_cluster_add(const char *socket, const struct leat_new_node *node, uint32_t *ret_node,
@@ -145,10 +131,6 @@ int leat_cluster_add(const char *socket, const struct leat_new_node *node, uint3
 {
     struct leat_cluster_request request = {.operation = LEAT_CLUSTER_ADD};
     int rc = row_fill(node, &request.node, explanation, explanation_bytes);
-    /* The leader of an older release would ignore the flag, and add a node that takes replicas. */
-    if (rc == LEAT_OK && leat_node_is_client(&request.node))
-        rc = client_check_level(socket, LEAT_FEATURE_LEVEL_CLIENT_NODES, "a client node",
-                                explanation, explanation_bytes);
     return rc != LEAT_OK ? rc : operate(socket, &request, ret_node, explanation, explanation_bytes);
 }
 
@@ -188,9 +170,6 @@ int client_prefer_rack(const char *socket, const char *rack, bool is_preferred, 
     struct leat_cluster_request request = {.operation = LEAT_CLUSTER_PREFER,
                                            .node.flags = is_preferred ? LEAT_NODE_PREFERRED : 0};
     int rc = rack_fill(rack, &request.node, explanation, explanation_bytes);
-    if (rc == LEAT_OK) /* an older release would only call the operation unknown */
-        rc = client_check_level(socket, LEAT_FEATURE_LEVEL_PREFERRED_RACKS, "a preferred rack",
-                                explanation, explanation_bytes);
     return rc != LEAT_OK ? rc : operate(socket, &request, NULL, explanation, explanation_bytes);
 }
 
@@ -202,68 +181,16 @@ int leat_cluster_revoke(const char *socket, uint32_t node, uint64_t below_serial
     return operate(socket, &request, NULL, explanation, explanation_bytes);
 }
 
-int client_upgrade(const char *socket, uint32_t level, bool is_forced, uint32_t *ret_level,
-                   char *explanation, size_t explanation_bytes)
-{
-    struct leat_cluster_request request = {.operation = LEAT_CLUSTER_UPGRADE,
-                                           .count = is_forced ? LEAT_UPGRADE_FORCED : 0,
-                                           .version =
-                                               level >= LEAT_FEATURE_LEVEL_TOPICS ? level : 0};
-    uint32_t reached = 0;
-    int rc = operate(socket, &request, &reached, explanation, explanation_bytes);
-    if (rc == LEAT_OK && reached < level) /* release 0.2.0 does not read the wanted level */
-        return client_invalid(explanation, explanation_bytes,
-                              "this needs feature level %u, and a node runs a release without it: "
-                              "upgrade all nodes first",
-                              level);
-    if (rc == LEAT_OK && ret_level)
-        *ret_level = reached;
-    return rc;
-}
-
-int client_raise_level(const char *socket, uint32_t level, uint32_t *ret_level, char *explanation,
-                       size_t explanation_bytes)
-{
-    return client_upgrade(socket, level, false, ret_level, explanation, explanation_bytes);
-}
-
-static bool may_try_lower(int rc)
-{
-    return rc == LEAT_EINVAL || rc == LEAT_EPERM || rc == LEAT_EINUSE;
-}
-
-int client_upgrade_up_to(const char *socket, uint32_t level_max, bool is_forced,
-                         uint32_t *ret_level, char *explanation, size_t explanation_bytes)
-{
-    char why[512] = "";
-    int rc =
-        client_upgrade(socket, level_max, is_forced, ret_level, explanation, explanation_bytes);
-    if (!may_try_lower(rc) || level_max == LEAT_FEATURE_LEVEL_TRANSACTIONS)
-        return rc;
-    for (uint32_t level = level_max - 1;
-         level >= LEAT_FEATURE_LEVEL_TRANSACTIONS && may_try_lower(rc); level--)
-        rc = client_upgrade(socket, level, is_forced, ret_level, why, sizeof(why));
-    if (rc != LEAT_OK && explanation && explanation_bytes > 0)
-        (void)snprintf(explanation, explanation_bytes, "%s", why);
-    return rc;
-}
-
-int leat_cluster_upgrade_to(const char *socket, uint32_t level_max, uint32_t *ret_level,
-                            char *explanation, size_t explanation_bytes)
-{
-    if (level_max < LEAT_FEATURE_LEVEL_TRANSACTIONS || level_max > LEAT_FEATURE_LEVEL_MAX)
-        return client_invalid(explanation, explanation_bytes,
-                              "feature level %u is given, expected %u to %u", level_max,
-                              LEAT_FEATURE_LEVEL_TRANSACTIONS, LEAT_FEATURE_LEVEL_MAX);
-    return client_upgrade_up_to(socket, level_max, false, ret_level, explanation,
-                                explanation_bytes);
-}
-
 int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanation,
                          size_t explanation_bytes)
 {
-    return leat_cluster_upgrade_to(socket, LEAT_FEATURE_LEVEL_MAX, ret_level, explanation,
-                                   explanation_bytes);
+    struct leat_cluster_request request = {.operation = LEAT_CLUSTER_UPGRADE,
+                                           .version = LEAT_FEATURE_LEVEL_MAX};
+    int rc = operate(socket, &request, ret_level, explanation, explanation_bytes);
+    if (rc != LEAT_EINVAL && rc != LEAT_EPERM)
+        return rc;
+    request.version = LEAT_FEATURE_LEVEL_FLOOR;
+    return operate(socket, &request, ret_level, NULL, 0) == LEAT_OK ? LEAT_OK : rc;
 }
 
 /* ---- logs ---- */

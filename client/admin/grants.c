@@ -76,12 +76,9 @@ int client_grants_set(const char *socket, uint32_t log, const struct leat_grant 
         if (client_access_fill(ordered + at, LEAT_GRANTS_MAX, &set.parts[set.count++]) != LEAT_OK)
             return LEAT_EINVAL;
     }
-    int rc = client_check_level(socket, LEAT_FEATURE_LEVEL_GRANTS, "a fifth grant", explanation,
-                                explanation_bytes);
     const struct leat_catalogue_row row = {.log_id = log, .access = set.parts[0]};
     const struct leat_topic_request request = {.operation = LEAT_TOPIC_GRANT,
                                                .title = leat_grant_set_title(&set, log)};
-    return rc != LEAT_OK ? rc
-                         : client_topic_ask(socket, &row, &request, CHANGE_NS, NULL, explanation,
-                                            explanation_bytes);
+    return client_topic_ask(socket, &row, &request, CHANGE_NS, NULL, explanation,
+                            explanation_bytes);
 }

@@ -162,12 +162,11 @@ int leat_log_create(const char *socket, const struct leat_log_entry *settings, u
                                     explanation_bytes);
 }
 
-static int log_create(const char *socket, const struct leat_log_entry *settings, uint32_t owner_uid,
-                      uint32_t flags, uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
-                      char *explanation, size_t explanation_bytes)
+static int log_create(const char *socket, const struct leat_log_entry *settings, uint32_t flags,
+                      uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log, char *explanation,
+                      size_t explanation_bytes)
 {
-    struct leat_catalogue_payload change = {.operation = LEAT_CATALOGUE_CREATE,
-                                            .row.access.owner_uid = owner_uid};
+    struct leat_catalogue_payload change = {.operation = LEAT_CATALOGUE_CREATE};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
     CLIENT_KEEP_DEADLINE(deadline_ns);
     uint32_t log = 0;
@@ -193,7 +192,7 @@ int leat_log_create_replicas(const char *socket, const struct leat_log_entry *se
                              uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
                              char *explanation, size_t explanation_bytes)
 {
-    return log_create(socket, settings, 0, 0, replicas, timeout_ns, ret_log, explanation,
+    return log_create(socket, settings, 0, replicas, timeout_ns, ret_log, explanation,
                       explanation_bytes);
 }
 
@@ -201,24 +200,7 @@ int leat_log_create_sparse(const char *socket, const struct leat_log_entry *sett
                            uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
                            char *explanation, size_t explanation_bytes)
 {
-    CLIENT_KEEP_DEADLINE(client_deadline(client_now_ns(), timeout_ns));
-    int rc =
-        client_raise_level(socket, LEAT_FEATURE_LEVEL_TOPICS, NULL, explanation, explanation_bytes);
-    if (rc == LEAT_EPERM)
-        (void)client_invalid(
-            explanation, explanation_bytes,
-            "a sparse log needs feature level 4: an operator must run 'leat node upgrade'");
-    if (rc != LEAT_OK)
-        return rc == LEAT_EINVAL || rc == LEAT_EPROTO ? LEAT_EVERSION : rc;
-    return log_create(socket, settings, 0, LEAT_BASE_SPARSE, replicas, timeout_ns, ret_log,
-                      explanation, explanation_bytes);
-}
-
-int leat_restore_create(const char *socket, const struct leat_log_entry *settings,
-                        uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
-                        char *explanation, size_t explanation_bytes)
-{
-    return log_create(socket, settings, settings->owner_uid, 0, replicas, timeout_ns, ret_log,
+    return log_create(socket, settings, LEAT_BASE_SPARSE, replicas, timeout_ns, ret_log,
                       explanation, explanation_bytes);
 }
 

@@ -159,14 +159,13 @@ APPEND_STEP int append_room(struct leat_client *client, uint32_t log_id, size_t 
     return LEAT_OK;
 }
 
-APPEND_STEP int check_wish(const struct leat_client *client, struct client_log *log,
-                           const struct client_wish *wish)
+APPEND_STEP int check_wish(const struct client_log *log, const struct client_wish *wish)
 {
     if (wish->ack != LEAT_ACK_DURABLE && wish->ack != LEAT_ACK_REPLICATED)
         return LEAT_EINVAL;
     if (wish->ack == LEAT_ACK_REPLICATED && !log->accepts_replicated)
         return LEAT_ELEVEL;
-    return wish->conditional ? client_chain_admit(client, log, wish->condition) : LEAT_OK;
+    return LEAT_OK;
 }
 
 /* Of a first append, so that its session is told from those that were closed before: how far the
@@ -195,16 +194,15 @@ APPEND_STEP void log_hold(struct client_log *log, uint64_t count)
     log->held++;
 }
 
-APPEND_STEP void record_write(const struct leat_client *client, struct client_log *log,
-                              uint32_t payload_bytes, const struct client_wish *wish,
-                              struct leat_ring_record *record)
+APPEND_STEP void record_write(struct client_log *log, uint32_t payload_bytes,
+                              const struct client_wish *wish, struct leat_ring_record *record)
 {
     uint64_t epoch = wish->record_count > 0 ? log->writer_epoch : wish->fence_epoch;
     if (wish->traits & LEAT_RING_OWNED)
         epoch = wish->owner_epoch;
     uint64_t condition = wish->conditional ? wish->condition : append_began(log);
     if (wish->conditional && wish->kind != LEAT_RING_PART)
-        condition = client_chain_link(client, log, condition, wish->record_count);
+        condition = client_chain_link(log, condition, wish->record_count);
     *record = (struct leat_ring_record){
         .payload_bytes = payload_bytes,
         .kind = (uint8_t)(wish->kind | wish->traits),
@@ -241,7 +239,7 @@ APPEND_STEP uint64_t append_note(struct leat_client *client, struct client_log *
     __builtin_prefetch(append + APPENDS_AHEAD, 1);
     __builtin_prefetch(record + RING_AHEAD_BYTES, 1);
     __builtin_prefetch(record + RING_AHEAD_BYTES + 64, 1);
-    record_write(client, log, payload_bytes, wish, (void *)record);
+    record_write(log, payload_bytes, wish, (void *)record);
     *append = (struct client_append){.sequence = sequence,
                                      .user = wish->user,
                                      .start_ns = now_ns,
@@ -293,7 +291,7 @@ APPEND_STEP int append_start(struct leat_client *client, uint32_t log_id, const 
     struct client_log *log;
     int rc = append_room(client, log_id, length, now_ns, &log);
     if (rc == LEAT_OK)
-        rc = check_wish(client, log, wish);
+        rc = check_wish(log, wish);
     if (rc != LEAT_OK)
         return rc;
     if (length > 0)
@@ -316,7 +314,7 @@ APPEND_STEP int append_stage(struct leat_client *client, uint32_t log_id, size_t
     struct client_log *log;
     int rc = append_room(client, log_id, length, now_ns, &log);
     if (rc == LEAT_OK)
-        rc = check_wish(client, log, wish);
+        rc = check_wish(log, wish);
     if (rc != LEAT_OK)
         return rc;
     uint64_t position = client->rings.tail;
@@ -380,7 +378,7 @@ int client_hold(struct leat_client *client, uint32_t log_id, size_t length,
     }
     int rc = length > log->entry_bytes_max ? LEAT_ETOOBIG
              : window_is_closed(client)    ? LEAT_EAGAIN
-                                           : check_wish(client, log, wish);
+                                           : check_wish(log, wish);
     if (rc == LEAT_OK && extent > log->reservation.left_bytes)
         rc = client_linger_reserve(client, log->place, extent);
     if (rc != LEAT_OK)
@@ -488,7 +486,7 @@ int client_publish(struct leat_client *client, const struct client_wish *wish,
     if (client->state == CLIENT_FAILED)
         return client->error;
     struct client_log *log = &client->logs[client->claim_log];
-    int rc = check_wish(client, log, wish);
+    int rc = check_wish(log, wish);
     if (rc == LEAT_OK && client->identity != CLIENT_ID_GOOD) /* a session ended since the claim */
         rc = LEAT_EAGAIN;
     if (rc == LEAT_OK)
@@ -509,8 +507,9 @@ int leat_publish(struct leat_client *client, enum leat_ack ack, uint64_t timeout
     struct client_wish wish = wish_of_one(ack, timeout_ns, user);
     if (!client->claimed || client->claim_is_batch)
         return client_is_forked(client) ? LEAT_EFORK : LEAT_EINVAL;
-    int rc = (ack & LEAT_STORED) ? client_wish_stored(client, &wish) : LEAT_OK;
-    return rc == LEAT_OK ? client_publish(client, &wish, ret_sequence) : rc;
+    if (ack & LEAT_STORED)
+        wish_stored(&wish);
+    return client_publish(client, &wish, ret_sequence);
 }
 
 void client_parts_prepare(struct leat_client *client)

@@ -161,8 +161,9 @@ static int batch_commit(struct leat_client *client, struct client_wish *wish,
     if (client->batch_provisional > 0)
         wish->traits |= LEAT_RING_PROVISIONAL;
     LEAT_ASSERT(client->claim_bytes <= client->claim_room);
-    int rc = (wish->ack & LEAT_STORED) ? client_wish_stored(client, wish) : LEAT_OK;
-    return rc == LEAT_OK ? client_publish(client, wish, ret_sequence) : rc;
+    if (wish->ack & LEAT_STORED)
+        wish_stored(wish);
+    return client_publish(client, wish, ret_sequence);
 }
 
 int leat_batch_commit(struct leat_client *client, enum leat_ack ack, uint64_t timeout_ns,
@@ -193,8 +194,7 @@ int leat_batch_commit_owned(struct leat_client *client, uint64_t epoch, uint64_t
                                .ack = LEAT_ACK_DURABLE,
                                .timeout_ns = timeout_ns,
                                .user = user};
-    int rc = client_require_owners(client);
-    return rc == LEAT_OK ? batch_commit(client, &wish, NULL) : rc;
+    return batch_commit(client, &wish, NULL);
 }
 
 int client_batch_add_stored(struct leat_client *client, const struct leat_record *record,

@@ -20,7 +20,7 @@ static bool node_is_up(const struct leat_client *client)
     return socket != LEAT_ENONODE;
 }
 
-/* The rings of the last attach stay mapped. A node of release 0.4 or earlier has no pulse. */
+/* The rings of the last attach stay mapped. */
 static bool node_is_silent(const struct leat_client *client)
 {
     uint64_t pulse_ns = client->rings.answers ? client_load(&client->rings.answers->pulse_ns) : 0;

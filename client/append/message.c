@@ -29,8 +29,7 @@ static int measure_field(const void *bytes, size_t length, uint64_t *total_bytes
 }
 
 /* Checks the message and the feature level. */
-static int message_admit(struct leat_client *client, const struct leat_envelope *message,
-                         size_t *ret_bytes)
+static int message_admit(const struct leat_envelope *message, size_t *ret_bytes)
 {
     if ((message->flags & ~(uint32_t)(SHARED_FLAGS | LEAT_ENVELOPE_NULL_HEADERS)) ||
         ((message->flags & LEAT_ENVELOPE_NULL) && message->value_length > 0))
@@ -50,8 +49,6 @@ static int message_admit(struct leat_client *client, const struct leat_envelope 
             rc = measure_field(header->value, header->value_length, &bytes);
     }
     if (rc == LEAT_OK)
-        rc = client_require_level(client);
-    if (rc == LEAT_OK)
         *ret_bytes = bytes;
     return rc;
 }
@@ -68,7 +65,7 @@ static int message_start(struct leat_client *client, uint32_t log, const void *d
         return LEAT_EINVAL;
     if (message_is_plain(message))
         return client_start(client, log, message->value, message->value_length, wish, ret_sequence);
-    int rc = message_admit(client, message, &bytes);
+    int rc = message_admit(message, &bytes);
     keyed.keyed = true;
     if (rc == LEAT_OK && client_may_hold(client, bytes)) {
         uint8_t *to;
@@ -109,8 +106,7 @@ int leat_batch_add_envelope(struct leat_client *client, const struct leat_envelo
 {
     size_t bytes;
     void *to;
-    int rc =
-        envelope->size < sizeof(*envelope) ? LEAT_EINVAL : message_admit(client, envelope, &bytes);
+    int rc = envelope->size < sizeof(*envelope) ? LEAT_EINVAL : message_admit(envelope, &bytes);
     if (rc == LEAT_OK)
         rc = client_batch_reserve(client, bytes, true, &to);
     if (rc == LEAT_OK)
@@ -129,10 +125,9 @@ static int compressed_add(struct leat_client *client, const struct leat_envelope
         stamp.codec > LEAT_CODEC_ZSTD || !envelope->key || envelope->key_length != sizeof(head))
         return LEAT_EINVAL;
     memcpy(&head, envelope->key, sizeof(head));
-    int rc = head.encoding != 0 ? LEAT_EINVAL
-             : head.expanded_bytes > LEAT_COMPRESSED_BYTES
-                 ? LEAT_ETOOBIG
-                 : message_admit(client, envelope, &bytes);
+    int rc = head.encoding != 0                            ? LEAT_EINVAL
+             : head.expanded_bytes > LEAT_COMPRESSED_BYTES ? LEAT_ETOOBIG
+                                                           : message_admit(envelope, &bytes);
     if (rc != LEAT_OK)
         return rc;
     bytes += stamp_bytes(stamp.flags);
@@ -157,9 +152,7 @@ int leat_batch_add_stamped(struct leat_client *client, const struct leat_envelop
         return compressed_add(client, envelope, *stamp);
     if (!stamp_flags_are_legal(stamp->flags) || stamp->codec > LEAT_KEYED_CODEC_MAX)
         return LEAT_EINVAL;
-    int rc = client_require_owners(client);
-    if (rc == LEAT_OK)
-        rc = message_admit(client, envelope, &bytes);
+    int rc = message_admit(envelope, &bytes);
     if (rc != LEAT_OK)
         return rc;
     bytes += stamp_bytes(stamp->flags);
@@ -181,7 +174,7 @@ int leat_txn_add_envelope(struct leat_client *client, uint32_t log,
         return client_txn_fail(client, log, LEAT_EINVAL);
     if (message_is_plain(envelope))
         return leat_txn_add(client, log, envelope->value, envelope->value_length);
-    int rc = message_admit(client, envelope, &bytes);
+    int rc = message_admit(envelope, &bytes);
     if (rc != LEAT_OK)
         return client_txn_fail(client, log, rc);
     rc = client_txn_reserve(client, log, bytes, true, &to);

@@ -227,6 +227,5 @@ int leat_own_start(struct leat_client *client, uint32_t log, uint64_t epoch, uin
                                      .ack = LEAT_ACK_DURABLE,
                                      .timeout_ns = timeout_ns,
                                      .user = user};
-    int rc = client_require_owners(client);
-    return rc == LEAT_OK ? client_start(client, log, NULL, 0, &wish, NULL) : rc;
+    return client_start(client, log, NULL, 0, &wish, NULL);
 }

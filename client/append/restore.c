@@ -22,22 +22,11 @@ int leat_restore_origin(struct leat_client *client, uint32_t log, uint64_t offse
     return LEAT_EINVAL;
 }
 
-int leat_restore_append(struct leat_client *client, uint32_t log, const struct leat_record *record,
-                        uint64_t timeout_ns)
-{
-    return leat_restore_append_stored(client, log, record, 0, timeout_ns);
-}
-
 int leat_restore_append_stored(struct leat_client *client, uint32_t log,
                                const struct leat_record *record, int keyed, uint64_t timeout_ns)
 {
     bool is_provisional = keyed && record->data &&
                           (stamp_parse(record->data, record->length).flags & STAMP_PROVISIONAL);
-    int rc = is_provisional ? client_require_owners(client)
-             : keyed        ? client_require_level(client)
-                            : LEAT_OK;
-    if (rc != LEAT_OK)
-        return rc;
     struct client_wish wish = wish_of_one(LEAT_ACK_DURABLE, timeout_ns, record->offset);
     wish.kind = LEAT_RING_RESTORED;
     wish.keyed = keyed != 0;

@@ -239,10 +239,6 @@ completion_take(struct leat_client *client, struct client_log *log, struct clien
     if (error == LEAT_ESESSION || error == LEAT_ENOSESSION || error == LEAT_ESESSIONS ||
         error == LEAT_ENOSPACE || error == LEAT_EACCESS || error == LEAT_EDEADLINE)
         log_end_session(client, log, completion, now_ns);
-    if (completion->sequence == log->chain.sequence) {
-        log->chain.is_answered = true;
-        log->chain.is_stored = error == LEAT_OK;
-    }
     client->acked_replicated |= completion->level == LEAT_LEVEL_REPLICATED;
     if (completion->error == LEAT_OK && append->fence_epoch > log->writer_epoch)
         log->writer_epoch = append->fence_epoch; /* though its deadline may have passed */

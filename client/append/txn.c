@@ -15,9 +15,10 @@ _Static_assert(LEAT_TXN_RECORDS == LEAT_PART_RECORDS_MAX, "one limit, two header
 
 int leat_txn_begin(struct leat_client *client)
 {
-    int rc = client_require_level(client);
-    if (rc != LEAT_OK)
-        return rc;
+    if (client_is_forked(client))
+        return LEAT_EFORK;
+    if (client->state == CLIENT_FAILED)
+        return client->error;
     if (!client->txn && !(client->txn = calloc(1, sizeof(*client->txn))))
         return LEAT_ENOMEM;
     if (client->txn->state == TXN_OPEN)

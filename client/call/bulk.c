@@ -76,11 +76,9 @@ static void flat_store(const struct flat *flat, bool is_keyed, uint8_t *to)
     memcpy(to + prefix.value_at, flat->value, head->value_length);
 }
 
-static int flat_admit(struct leat_client *client, const struct flat *flat)
+static int flat_admit(const struct flat *flat)
 {
-    if (flat->head->header_count > LEAT_MESSAGE_HEADERS)
-        return LEAT_ETOOBIG;
-    return flat->is_keyed ? client_require_level(client) : LEAT_OK;
+    return flat->head->header_count > LEAT_MESSAGE_HEADERS ? LEAT_ETOOBIG : LEAT_OK;
 }
 
 /* ---- appending ---- */
@@ -90,7 +88,7 @@ static int keyed_start(struct leat_client *client, const struct flat *flat,
 {
     uint8_t *to;
     size_t bytes = stored_bytes(flat, true);
-    int rc = flat_admit(client, flat);
+    int rc = flat_admit(flat);
     if (rc != LEAT_OK)
         return rc;
     wish->keyed = true;
@@ -111,8 +109,7 @@ struct batch {
     bool is_keyed; /* one record is, so all are stored in that form */
 };
 
-static int batch_measure(struct leat_client *client, const uint8_t *at, size_t bytes,
-                         struct batch *batch)
+static int batch_measure(const uint8_t *at, size_t bytes, struct batch *batch)
 {
     struct flat flat;
     do {
@@ -120,7 +117,7 @@ static int batch_measure(struct leat_client *client, const uint8_t *at, size_t b
             FLAGS_APPEND & ~(uint32_t)(LEAT_FLAT_FENCE | (batch->count ? LEAT_FLAT_AT : 0));
         if (!flat_parse(at + batch->bytes, bytes - batch->bytes, flags, &flat))
             return LEAT_EINVAL;
-        int rc = ++batch->count > LEAT_BATCH_RECORDS ? LEAT_ETOOBIG : flat_admit(client, &flat);
+        int rc = ++batch->count > LEAT_BATCH_RECORDS ? LEAT_ETOOBIG : flat_admit(&flat);
         if (rc != LEAT_OK)
             return rc;
         batch->bytes += flat.head->bytes;
@@ -135,7 +132,7 @@ static int batch_start(struct leat_client *client, const uint8_t *at, size_t byt
 {
     struct batch batch = {0};
     struct flat flat;
-    int rc = batch_measure(client, at, bytes, &batch);
+    int rc = batch_measure(at, bytes, &batch);
     if (rc == LEAT_OK)
         rc = leat_batch_begin(client, ((const struct leat_flat *)(const void *)at)->log,
                               batch.count, batch.stored_bytes);
@@ -255,7 +252,7 @@ static int commit_add(struct leat_client *client, const struct flat *flat)
     void *to;
     if (flat->head->flags & LEAT_FLAT_EXPECT)
         return leat_txn_expect(client, flat->head->log, flat->head->offset);
-    int rc = flat_admit(client, flat);
+    int rc = flat_admit(flat);
     if (rc == LEAT_OK)
         rc = client_txn_reserve(client, flat->head->log, stored_bytes(flat, flat->is_keyed),
                                 flat->is_keyed, &to);

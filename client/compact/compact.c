@@ -275,11 +275,11 @@ static int trim_ask(const struct compaction *compaction, uint32_t log, uint64_t 
     return rc == LEAT_ENOTLEADER ? LEAT_ENOLEADER : rc;
 }
 
-/* An older leader cannot, and a full disk must not keep a compaction from making room. */
+/* A full disk must not keep a compaction from making room. */
 static int segment_close(const struct compaction *compaction, uint32_t log, uint64_t position)
 {
     int rc = trim_ask(compaction, log, position | LEAT_TRIM_CLOSES);
-    return rc == LEAT_EINVAL || rc == LEAT_ENOSPACE ? LEAT_OK : rc;
+    return rc == LEAT_ENOSPACE ? LEAT_OK : rc;
 }
 
 /* Readers get an overwritten record until its segment is trimmed. So the segment of a record that

@@ -31,7 +31,7 @@ static void drive_down(struct leat_client *client, uint64_t now_ns)
     /* of the worker that most appends are for; those of other logs are handed over in the node */
     struct leat_control_request request = client_request(LEAT_CONTROL_ATTACH, LEAT_DEFAULT_LOG);
     request.client = client->id;
-    request.position = LEAT_FEATURE_LEVEL_MAX; /* base/local/library_level.h */
+    request.position = LEAT_FEATURE_LEVEL_MAX;
     request.node_id = client->is_on_demand ? LEAT_CONTROL_ON_DEMAND : 0;
     request.ring_bytes = client->ring_bytes;
     request.completion_count = client->table_count;
@@ -90,14 +90,16 @@ static bool take_ready(struct leat_client *client, uint64_t now_ns)
     struct client_reply reply;
     if (await_reply(client, LEAT_CONTROL_READY, &reply, now_ns) != LEAT_OK)
         return false;
-    if (reply.descriptors[1] >= 0)
-        client->fresh.doorbells =
-            (struct client_doorbells){.are_open = true,
-                                      .worker_sleeps = client->fresh.answers->worker_polls == 0,
-                                      .worker_fd = reply.descriptors[0],
-                                      .own_fd = reply.descriptors[1]};
-    else if (reply.descriptors[0] >= 0)
-        close(reply.descriptors[0]);
+    if (reply.descriptors[1] < 0) { /* a node before 0.6.0 */
+        client_reply_close(&reply);
+        client_hang_up(client, LEAT_EVERSION, now_ns);
+        return false;
+    }
+    client->fresh.doorbells =
+        (struct client_doorbells){.are_open = true,
+                                  .worker_sleeps = client->fresh.answers->worker_polls == 0,
+                                  .worker_fd = reply.descriptors[0],
+                                  .own_fd = reply.descriptors[1]};
     client->expire_ns = reply.head.offset;
     for (uint32_t i = 0; i < client->log_count; i++)
         client->logs[i].reopened = LEAT_EAGAIN;

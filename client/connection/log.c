@@ -67,7 +67,6 @@ static int map_arena(struct leat_client *client, uint32_t log_id, uint32_t purpo
     }
     *ret_header = map;
     client->has_used_cache |= ((*ret_header)->flags & LEAT_ARENA_CACHE) != 0;
-    client->has_chains = reply.head.position & LEAT_CONTROL_CHAINS;
     *ret_bytes = bytes;
     *ret_verbs = (unsigned)reply.head.offset;
     return LEAT_OK;

@@ -174,8 +174,7 @@ void client_await(struct leat_client *client, struct client_pace *pace, uint64_t
                                               .on_poll = true});
         return;
     }
-    if (client->state != CLIENT_UP || client->identity != CLIENT_ID_GOOD ||
-        !client->rings.doorbells.are_open) {
+    if (client->state != CLIENT_UP || client->identity != CLIENT_ID_GOOD) {
         pace->ticket = 0;
         if (client->state != CLIENT_DOWN || !sleep_until_retry(client, until_ns))
             client_pause(pace);

@@ -39,7 +39,6 @@ static void wake_forget_node(struct leat_client *client)
     }
     client->wake_event = -1;
     client->wake_attach_count = 0;
-    client->wake_armed = 0;
 }
 
 void client_wake_close(struct leat_client *client)
@@ -52,72 +51,25 @@ void client_wake_close(struct leat_client *client)
     }
 }
 
-/* The node's part, anew in each attach. */
-static void wake_ask(struct leat_client *client)
+/* The node's part, anew in each attach. Without a free descriptor, the timer wakes. */
+static void wake_watch_node(struct leat_client *client)
 {
-    struct client_reply reply;
-    struct leat_control_request request = client_request(LEAT_CONTROL_EVENTS, 0);
     wake_forget_node(client);
-    if (client->rings.doorbells.are_open)
-        reply = (struct client_reply){
-            .descriptors = {fcntl(client->rings.doorbells.own_fd, F_DUPFD_CLOEXEC, 0), -1}};
-    else if (client_ask(client, &request, &reply) != LEAT_OK)
-        return; /* not UP any more, or a node that cannot: the timer wakes */
     client->wake_attach_count = client->attach_count;
-    client->wake_event = reply.descriptors[0];
-    if (reply.descriptors[1] >= 0)
-        close(reply.descriptors[1]);
+    client->wake_event = fcntl(client->rings.doorbells.own_fd, F_DUPFD_CLOEXEC, 0);
     if (client->wake_event >= 0)
         (void)wake_add(client, client->wake_event, EPOLLIN);
     (void)wake_add(client, client->socket, EPOLLRDHUP);
 }
 
-static bool log_is_followed(const struct client_log *log)
-{
-    return log->watched || log->readers > 0;
-}
-
-static void wake_ask_for_logs(struct leat_client *client)
+static void wake_follow_logs(struct leat_client *client)
 {
     client->wake_follows = 0;
-    for (uint32_t i = 0; i < client->log_count && client->state == CLIENT_UP; i++) {
-        struct client_log *log = &client->logs[i];
-        struct client_reply reply;
-        struct leat_control_request request = client_request(LEAT_CONTROL_EVENTS, log->log_id);
-        if (!log_is_followed(log))
-            continue;
-        client->wake_follows |= leat_ring_log_bit(log->log_id);
-        if (client->rings.doorbells.are_open || log->wake_attach_count == client->attach_count)
-            continue;
-        log->wake_attach_count = client->attach_count;
-        (void)client_ask(client, &request, &reply);
-    }
-}
-
-static void wake_ask_all(struct leat_client *client)
-{
-    CLIENT_LIFT_DEADLINE(); /* it asks only once in each attach */
-    if (client->wake_attach_count != client->attach_count)
-        wake_ask(client);
-    wake_ask_for_logs(client);
-}
-
-static bool wake_needs_requests(const struct leat_client *client)
-{
-    bool needs = client->wake_attach_count != client->attach_count;
     for (uint32_t i = 0; i < client->log_count; i++) {
         const struct client_log *log = &client->logs[i];
-        needs |= log_is_followed(log) && log->wake_attach_count != client->attach_count;
+        if (log->watched || log->readers > 0)
+            client->wake_follows |= leat_ring_log_bit(log->log_id);
     }
-    return needs && !client->rings.doorbells.are_open;
-}
-
-static int wake_attempt(void *task)
-{
-    struct leat_client *client = ((struct client_task *)task)->client;
-    wake_ask_all(client);
-    client_remind(client, client_now_ns() + CLIENT_MS); /* to be armed with what it has got */
-    return LEAT_OK;
 }
 
 static bool reader_has_news(const struct leat_reader *reader)
@@ -167,7 +119,7 @@ static uint64_t wake_unread_due_ns(struct leat_client *client, uint64_t now_ns)
 static bool wake_has_results(const struct leat_client *client)
 {
     const struct client_rings *rings = &client->rings;
-    return client->state == CLIENT_UP && rings->doorbells.are_open &&
+    return client->state == CLIENT_UP &&
            (client_load(&rings->answers->completion_tail.value) != rings->completion_head ||
             client_load(&rings->answers->closed.value) != 0);
 }
@@ -251,33 +203,19 @@ static void wake_set_timer(struct leat_client *client, uint64_t now_ns)
     client->wake_timer_ns = wanted_ns;
 }
 
-static void wake_arm_node(struct leat_client *client)
-{
-    if (client->rings.doorbells.are_open) {
-        (void)client_sleep_arm(client, 0);
-        return;
-    }
-    uint64_t signaled = client_load(&client->rings.answers->signaled.value);
-    if (client->wake_armed != 0 && signaled != client->wake_armed)
-        return; /* still armed */
-    if (client->wake_armed != 0)
-        drain(client->wake_event);
-    client->wake_armed = signaled + 1;
-    __atomic_store_n(&client->rings.shared->armed.value, client->wake_armed, __ATOMIC_RELEASE);
-}
-
 void client_arm(struct leat_client *client, uint64_t now_ns)
 {
     if (client->wake < 0)
         return;
-    if (client->state == CLIENT_UP && client->is_nonblocking && wake_needs_requests(client))
-        (void)client_task_attempt(client, CLIENT_ATTEMPT_WAKE, wake_attempt);
-    else if (client->state == CLIENT_UP)
-        wake_ask_all(client);
-    if (client->state != CLIENT_UP)
+    if (client->state != CLIENT_UP) {
         wake_forget_node(client); /* the descriptor of a node that went may stay readable */
-    else if (client->wake_event >= 0)
-        wake_arm_node(client);
+    } else {
+        if (client->wake_attach_count != client->attach_count)
+            wake_watch_node(client);
+        wake_follow_logs(client);
+        if (client->wake_event >= 0)
+            (void)client_sleep_arm(client, 0);
+    }
     wake_set_timer(client, now_ns); /* after arming: it covers what came before */
 }
 

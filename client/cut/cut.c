@@ -17,9 +17,8 @@ static int cut_ask(const struct client_cut *cut, const struct leat_cut_request *
                    struct client_reply *ret_reply)
 {
     const struct leat_control_cut packet = {client_request(LEAT_CONTROL_CUT, 0), *request};
-    int rc = client_logs_ask(cut->socket, &packet.head, NULL,
-                             request->attempt != 0 ? ATTEMPT_NS : CLIENT_ATTACH_NS, ret_reply);
-    return rc == LEAT_EPROTO ? LEAT_EVERSION : rc; /* an older node calls the request malformed */
+    return client_logs_ask(cut->socket, &packet.head, NULL,
+                           request->attempt != 0 ? ATTEMPT_NS : CLIENT_ATTACH_NS, ret_reply);
 }
 
 static void logs_free(struct client_cut *cut)

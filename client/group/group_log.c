@@ -70,10 +70,6 @@ static int log_create(struct group_log *log, const struct leat_topic *topic, con
     struct leat_log_entry settings = {.segment_bytes = TOPIC_MIB,
                                       .entry_bytes_max = ENTRY_BYTES,
                                       .retention_bytes = RETENTION_BYTES};
-    int rc = catalogue->all.has_labels ? LEAT_OK
-                                       : topic_require_labels(topic->client->path, "groups", why);
-    if (rc != LEAT_OK)
-        return rc;
     memcpy(request.title.name, name, strlen(name) + 1);
     leat_name_group(topic->name, parent, name, settings.name);
     if (topic->owner_uid != 0 && topic->owner_uid != geteuid())

@@ -261,12 +261,8 @@ bool reader_tell_damage(struct leat_reader *reader)
     struct leat_control_request request = client_request(LEAT_CONTROL_SEGMENT, reader->log_id);
     request.position = reader->file_pos;
     request.node_id = LEAT_CONTROL_DOUBT;
-    if (client_ask(reader->client, &request, &reply) != LEAT_OK)
-        return true;
-    for (unsigned i = 0; i < 2; i++) { /* an older node gives the file once more */
-        if (reply.descriptors[i] >= 0)
-            close(reply.descriptors[i]);
-    }
+    if (client_ask(reader->client, &request, &reply) == LEAT_OK)
+        client_reply_close(&reply);
     return true;
 }
 

@@ -207,7 +207,6 @@ static inline struct leat_reader reader_second_place(const struct leat_reader *r
 
 /* ---- watch.c ---- */
 
-/* A node of an earlier release tells nothing, and the id is then 0. */
 struct leat_history client_arena_history(const struct leat_arena_header *header);
 
 /* ---- reader_bytes.c ---- */

@@ -59,9 +59,7 @@ int leat_local_bytes_set(const char *socket, uint32_t log, const char *topic, ui
                              "--local-bytes is %" PRIu64
                              ", expected two segments at least, and less than 8TiB",
                              local_bytes);
-    int rc = topic_require_labels(socket, "tiered logs", &why);
-    if (rc == LEAT_OK)
-        rc = leat_logs_sync(socket);
+    int rc = leat_logs_sync(socket);
     if (rc == LEAT_OK)
         rc = topic_catalogue_read(socket, &catalogue);
     if (rc == LEAT_OK)

@@ -19,12 +19,12 @@ static int order_fill(struct leat_tier *tier, const struct leat_tier_order *orde
 {
     char name[TIER_NAME_BYTES];
     uint32_t row = client_catalogue_row(&tier->catalogue, (uint32_t)order->log_id);
-    if (row == LEAT_NO_ROW || !tier->catalogue.has_labels) {
+    if (row == LEAT_NO_ROW) {
         if (tier_catalogue_refresh(tier) != LEAT_OK)
             tier->catalogue.count = 0;
         row = client_catalogue_row(&tier->catalogue, (uint32_t)order->log_id);
     }
-    if (row == LEAT_NO_ROW || !tier->catalogue.has_labels)
+    if (row == LEAT_NO_ROW)
         return LEAT_ENOLOG;
     tier->cluster = order->cluster;
     (void)tier_object_name(tier, &tier->catalogue.labels[row].uuid, order->history, order->base_pos,

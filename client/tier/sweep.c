@@ -365,7 +365,7 @@ int leat_tier_sweep(struct leat_tier *tier, uint64_t delay_ns, struct leat_tier_
         rc = LEAT_EAGAIN;
     if (rc == LEAT_OK)
         rc = sweep_led(&sweep);
-    if (rc == LEAT_OK && first.state.leads && tier->catalogue.has_labels)
+    if (rc == LEAT_OK && first.state.leads)
         rc = sweep_deleted(&sweep, &first);
     free(sweep.notes);
     return tier_end(tier, report, rc);

@@ -66,9 +66,6 @@ static int consumer_create(const struct leat_topic *topic, const char *name, uin
     if (topic->owner_uid != 0 && topic->owner_uid != geteuid())
         log.grants[0] =
             (struct leat_grant){LEAT_GRANT_USER, topic->owner_uid, LEAT_MAY_READ | LEAT_MAY_ADMIN};
-    if (!topic->has_labels)
-        return leat_log_create(topic->client->path, &log, topic_time_left(deadline_ns), ret_log,
-                               why->text, why->bytes);
     const struct leat_topic_request request = {
         .label = {.role = LEAT_LABEL_CONSUMER, .parent = topic->label.uuid}};
     return client_log_create_labelled(topic->client->path, &log, true, &request,
@@ -375,14 +372,6 @@ int leat_consumer_describe(struct leat_topic *topic, const char *name, uint64_t 
         ret_offsets[i] = resume.offset;
     }
     return LEAT_OK;
-}
-
-int leat_consumer_offsets(struct leat_topic *topic, const char *name, uint64_t timeout_ns,
-                          uint64_t *ret_offsets)
-{
-    return topic->count > LEAT_TOPIC_PARTITIONS
-               ? LEAT_ETOOBIG
-               : leat_consumer_describe(topic, name, timeout_ns, ret_offsets, topic->count);
 }
 
 /* ---- committing ---- */

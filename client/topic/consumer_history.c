@@ -376,7 +376,7 @@ int history_relink(const struct leat_topic *topic, uint32_t log, const struct le
 {
     const struct leat_topic_request request = {.operation = LEAT_TOPIC_RELINK,
                                                .label.parent = topic->label.uuid};
-    if (!topic->has_labels || is_child(topic, label))
+    if (is_child(topic, label))
         return LEAT_OK;
     return client_topic_ask(topic->client->path, &(struct leat_catalogue_row){.log_id = log},
                             &request, TOPIC_CHANGE_NS, NULL, NULL, 0);

@@ -25,7 +25,6 @@ static struct leat_topic *topic_new(struct leat_client *client,
         return NULL;
     topic->client = client;
     (void)snprintf(topic->name, sizeof(topic->name), "%s", name);
-    topic->has_labels = catalogue->all.has_labels;
     topic->log = topic->oldest_log = log->log;
     topic->label = *topic_label_of(catalogue, log);
     topic->owner_uid = log->owner_uid;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Creates, changes and deletes a topic. From feature level 4 on, each is one request to the leader
- * of log 0 (CT3). Below that, topic_by_logs.c does the work. Any thread.
+ * Creates, changes and deletes a topic. Each is one request to the leader of log 0 (CT3).
+ * Any thread.
  * Tests: tests/system/topics/test_topic_rows.py.
  */
 #include <inttypes.h>
@@ -35,15 +35,6 @@ static _Thread_local void (*tell_progress)(uint32_t ready, uint32_t partitions);
 void client_topic_watch(void (*tell)(uint32_t ready, uint32_t partitions))
 {
     tell_progress = tell;
-}
-
-int topic_require_labels(const char *socket, const char *what, const struct topic_why *why)
-{
-    int rc = client_raise_level(socket, LEAT_FEATURE_LEVEL_TOPICS, NULL, why->text, why->bytes);
-    if (rc == LEAT_EPERM)
-        return topic_explain(
-            why, rc, "%s need feature level 4: an operator must run 'leat node upgrade'", what);
-    return rc == LEAT_EINVAL || rc == LEAT_EPROTO ? LEAT_EVERSION : rc;
 }
 
 static int change_begin(struct change *change, const char *name)
@@ -171,24 +162,6 @@ static struct leat_log_entry partition_settings(const struct leat_topic_info *in
     return log;
 }
 
-static int define_raise(const struct change *change, bool needs_labels)
-{
-    if (needs_labels)
-        return topic_require_labels(change->socket,
-                                    "topics with compaction, over 512 partitions, a name over 37 "
-                                    "bytes, or a name that is invalid for a log",
-                                    &change->why);
-    int rc = client_raise_level(change->socket, LEAT_FEATURE_LEVEL_TOPICS, NULL, change->why.text,
-                                change->why.bytes);
-    if (rc == LEAT_EINVAL || rc == LEAT_EPERM)
-        rc = client_raise_level(change->socket, LEAT_FEATURE_LEVEL_TRANSACTIONS, NULL,
-                                change->why.text, change->why.bytes);
-    if (rc == LEAT_EPERM)
-        topic_explain(&change->why, rc,
-                      "topics need feature level 3: an operator must run 'leat node upgrade'");
-    return rc;
-}
-
 static int define_at_once(struct change *change, const struct leat_topic_info *info,
                           const struct leat_log_entry *settings, uint64_t deadline_ns)
 {
@@ -219,9 +192,7 @@ static int define(const char *socket, const struct leat_topic_info *info, bool n
     change.row.access.owner_uid = names_owner ? settings.owner_uid : 0;
     bool needs_labels = names_owner || info->flags != 0 || info->partitions > LEAT_PARTITIONS_FEW ||
                         strcmp(settings.name, info->name) != 0;
-    rc = define_raise(&change, needs_labels);
-    if (rc == LEAT_OK)
-        rc = change_begin(&change, info->name);
+    rc = change_begin(&change, info->name);
     if (rc != LEAT_OK && rc != LEAT_ENOTFOUND)
         return change_end(&change, rc);
     const struct topic_catalogue *catalogue = change.catalogue;
@@ -233,11 +204,11 @@ static int define(const char *socket, const struct leat_topic_info *info, bool n
         rc = topic_explain(&change.why, LEAT_EEXISTS,
                            "a topic named '%s' exists already, with %" PRIu32 " partitions",
                            info->name, catalogue->partitions);
-    else if (is_new && (needs_labels || (catalogue && catalogue->all.has_labels)))
+    else if (is_new)
         rc = define_at_once(&change, info, &settings, deadline_ns);
     else
-        rc = topic_create_by_logs(socket, &settings, info->partitions, info->replicas, deadline_ns,
-                                  &change.why);
+        rc = topic_complete(socket, &settings, info->partitions, info->replicas, deadline_ns,
+                            &change.why);
     return change_end(&change, rc);
 }
 
@@ -278,8 +249,6 @@ int leat_topic_grow(const char *socket, const char *name, uint32_t partitions, u
     int rc = check_partitions(partitions, &change.why);
     if (rc == LEAT_OK)
         rc = change_begin(&change, name);
-    if (rc == LEAT_OK && !change.catalogue->all.has_labels)
-        rc = topic_require_labels(socket, "added partitions", &change.why);
     if (rc == LEAT_OK)
         rc = change_ask(&change, LEAT_TOPIC_GROW, topic_time_left(deadline_ns));
     return change_end(&change, rc == LEAT_OK ? change_await(&change, deadline_ns) : rc);
@@ -291,9 +260,7 @@ int leat_topic_delete(const char *socket, const char *name, char *explanation,
     struct change change = {.socket = socket, .why = {explanation, explanation_bytes}};
     int rc = change_begin(&change, name);
     if (rc == LEAT_OK)
-        rc = change.catalogue->all.has_labels
-                 ? change_ask(&change, LEAT_TOPIC_DELETE, TOPIC_CHANGE_NS)
-                 : topic_delete_by_logs(socket, change.catalogue, &change.why);
+        rc = change_ask(&change, LEAT_TOPIC_DELETE, TOPIC_CHANGE_NS);
     return change_end(&change, rc);
 }
 
@@ -311,9 +278,6 @@ int client_service_topic_ask(const char *socket, const struct leat_topic_info *i
 
 static int configure_selected(struct change *change, const struct leat_topic_info *info)
 {
-    if (!change->catalogue->all.has_labels)
-        return topic_configure_by_logs(change->socket, change->catalogue, &info->settings,
-                                       &change->why);
     change_settings(change, info);
     return change_ask(change, LEAT_TOPIC_CONFIGURE, TOPIC_CHANGE_NS);
 }
@@ -362,8 +326,6 @@ int leat_topic_allow(const char *socket, const char *name, const struct leat_gra
     if (rc == LEAT_OK)
         rc = client_access_fill(grants, count, &change.row.access);
     if (rc == LEAT_OK)
-        rc = change.catalogue->all.has_labels
-                 ? change_ask(&change, LEAT_TOPIC_ALLOW, TOPIC_CHANGE_NS)
-                 : topic_allow_by_logs(socket, change.catalogue, grants, count, &change.why);
+        rc = change_ask(&change, LEAT_TOPIC_ALLOW, TOPIC_CHANGE_NS);
     return change_end(&change, rc);
 }

@@ -65,19 +65,16 @@ static struct leat_topic_entry topic_entry(const struct topic_catalogue *catalog
     return entry;
 }
 
-/* Fills `entries` or `infos`, whichever is not NULL. */
-static int topics_list(const char *socket, struct leat_topic_entry *entries,
-                       struct leat_topic_info *infos, size_t max, size_t *ret_count)
+int leat_topic_list(const char *socket, struct leat_topic_info *infos, size_t max,
+                    size_t *ret_count)
 {
+    if (max > 0 && infos->size < sizeof(*infos))
+        return LEAT_EINVAL;
     struct topic_catalogue *catalogue = NULL;
     size_t count = 0;
     int rc = topic_catalogue_read(socket, &catalogue);
     for (uint32_t i = 0; rc == LEAT_OK && i < catalogue->all.count; i++) {
         if (!topic_select_row(catalogue, i) || count++ >= max)
-            continue;
-        if (entries)
-            entries[count - 1] = topic_entry(catalogue);
-        if (!infos)
             continue;
         struct leat_topic_info *info = (void *)((char *)infos + (count - 1) * infos->size);
         info->size = infos->size;
@@ -87,19 +84,6 @@ static int topics_list(const char *socket, struct leat_topic_entry *entries,
         *ret_count = count;
     free(catalogue);
     return rc;
-}
-
-int leat_topics(const char *socket, struct leat_topic_entry *entries, size_t max, size_t *ret_count)
-{
-    return topics_list(socket, entries, NULL, max, ret_count);
-}
-
-int leat_topic_list(const char *socket, struct leat_topic_info *infos, size_t max,
-                    size_t *ret_count)
-{
-    if (max > 0 && infos->size < sizeof(*infos))
-        return LEAT_EINVAL;
-    return topics_list(socket, NULL, infos, max, ret_count);
 }
 
 static int topic_find(const char *socket, const char *name, struct leat_topic_entry *entry,

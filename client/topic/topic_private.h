@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A topic's logs are related by their labels (base/layout/label.h, docs/internals/topics.md). Below
- * feature level 4 the labels follow from the logs' names.
+ * A topic's logs are related by their labels (base/layout/label.h, docs/internals/topics.md).
  *
  *   topic_names.c    finds a topic in a copy of the catalogue
  *   topic_list.c     describes topics and consumers
  *   topic_admin.c    creates, changes and deletes a topic
- *   topic_by_logs.c  the same below feature level 4, one log at a time
+ *   topic_by_logs.c  completes a stored topic that is half made
  *   topic.c          an open topic: routes messages
  *   topic_offset.c   what a start means in a partition
  *   topic_reader.c   follows all partitions
@@ -34,7 +33,6 @@ struct leat_topic {
     struct leat_client *client;
     char name[LEAT_LOG_NAME_BYTES]; /* the stem, or the log's name */
     bool is_log;                    /* from leat_topic_open_log */
-    bool has_labels;                /* the cluster stores them */
     bool was_restoring; /* it is compacted, and the last catalogue showed an unfinished restore */
     uint32_t log;       /* the marker, or the log */
     struct leat_label_row label; /* of that log */
@@ -114,26 +112,14 @@ void topic_info_fill(const struct topic_catalogue *catalogue, struct leat_topic_
 
 /* ---- topic_admin.c ---- */
 
-/* Raises the feature level to 4 for `what`, such as "groups". Errors: EPERM, EVERSION, and those of
- * leat_cluster_upgrade. */
-int topic_require_labels(const char *socket, const char *what, const struct topic_why *why);
-
 /* ---- topic_by_logs.c ---- */
+
+/* Creates the missing partitions of the topic that `settings` names. */
+int topic_complete(const char *socket, const struct leat_log_entry *settings, uint32_t partitions,
+                   uint32_t replicas, uint64_t deadline_ns, const struct topic_why *why);
 
 /* leat_log_delete, repeated while the node is busy. A log that is gone already is no error. */
 int topic_log_delete(const char *socket, uint32_t log, const struct topic_why *why);
-/* `settings` has the stem, and the sizes of a partition. Also completes a topic. */
-int topic_create_by_logs(const char *socket, const struct leat_log_entry *settings,
-                         uint32_t partitions, uint32_t replicas, uint64_t deadline_ns,
-                         const struct topic_why *why);
-/* These three change the selected topic. */
-int topic_delete_by_logs(const char *socket, const struct topic_catalogue *catalogue,
-                         const struct topic_why *why);
-int topic_configure_by_logs(const char *socket, const struct topic_catalogue *catalogue,
-                            const struct leat_log_entry *retention, const struct topic_why *why);
-int topic_allow_by_logs(const char *socket, const struct topic_catalogue *catalogue,
-                        const struct leat_grant *grants, unsigned count,
-                        const struct topic_why *why);
 
 /* ---- topic.c ---- */
 

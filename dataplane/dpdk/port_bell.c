@@ -7,7 +7,7 @@
  *   ID-W.bell   a FIFO for worker W, if the node's workers sleep
  *
  * A node creates its files before its links come up, and a peer opens them when a link comes up.
- * A peer without the page runs release 0.1 and never rings: this node then polls in short sleeps.
+ * A peer whose page cannot be opened never rings: this node then polls in short sleeps.
  *
  * Threads: create and remove on open's thread, the rest on the worker.
  * Tests: tests/system/clients/test_block.py.

@@ -300,9 +300,7 @@ static bool wire_conflict_is_valid(const struct leat_wire_conflict *conflict,
 static bool wire_fitness_is_valid(const struct leat_wire_header *header)
 {
     size_t times_bytes = sizeof(struct leat_wire_times);
-    if (header->version < LEAT_WIRE_VERSION_TIMES)
-        return header->payload_bytes % sizeof(struct leat_wire_route) == 0;
-    return header->payload_bytes >= times_bytes &&
+    return header->version == LEAT_WIRE_VERSION_TIMES && header->payload_bytes >= times_bytes &&
            (header->payload_bytes - times_bytes) % sizeof(struct leat_wire_way) == 0;
 }
 

@@ -52,7 +52,7 @@ they would not find the cluster, as with another *--dir*, *up* prints an *export
 	Adds a node with the next number, and returns when it holds its replicas. Its configuration is a
 	copy of another node's, except for *socket*, *storage* and *log*. The command rewrites *nodes*
 	in the other files and keeps your other edits. With memif it restarts the other nodes one at a
-	time. *--client* raises the feature level to 6, and adds a client node, which holds no replicas.
+	time. *--client* adds a client node, which holds no replicas.
 
 *replace* _NODE_
 	Adds a node that takes over the replicas of _NODE_, and then stops _NODE_ and deletes its files.
@@ -119,9 +119,6 @@ A *leat-keeper*(8) starts and stops with each node, if it is installed beside *l
 	cluster. After a promotion, the old nodes are not started again. *down --purge* deletes both sites.
 	The JSON of *status* has *standby*, with *node*, *config*, *log_file* and *state* (following, stopped
 	or promoted).
-
-*--feature-level* _N_
-	Starts a new cluster below the newest feature level, for programs with an older libleat.
 
 *--no-start*
 	Writes and formats the nodes without starting them. You can then edit the configuration files,

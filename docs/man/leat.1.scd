@@ -321,8 +321,7 @@ Any node accepts these commands.
 # MANAGING TOPICS
 
 A topic's partitions are the logs _NAME_.0, _NAME_.1 and so on. A name has 1 to 249 letters,
-digits, dots, underscores or hyphens. Below feature level 4, an interrupted command can leave part of
-a topic: run it again.
+digits, dots, underscores or hyphens.
 
 *topic create* _NAME_ *--partitions* _N_
 	Creates a topic of 1 to 1024 partitions, or completes it. It takes the options of *log create*,
@@ -495,8 +494,8 @@ service-operations.md has the procedures.
 
 # CHANGING THE NODES
 
-Any node accepts these commands. Changes need the node's user or root, and raise the feature level
-to 2. operations.md has the procedures.
+Any node accepts these commands. Changes need the node's user or root.
+operations.md has the procedures.
 
 *node remove*, *node drain*, *node wait* and *log move* show their progress on stderr and return
 when the change is complete. *--no-wait* returns when it is accepted. *--timeout* _TIME_ ends the
@@ -510,7 +509,7 @@ resumes the wait.
 *node add* _ADDRESS_[:_PORT_] [*--client*] [*--rack* _NAME_] [*--id* _N_]
 	Registers a node, and prints its id, its token for *format --join* and the next steps. *--json*
 	prints the node's object in the cluster view, with _node_ and _token_.
-	*--client* adds a client node, which holds no replicas. It needs feature level 6. *health*,
+	*--client* adds a client node, which holds no replicas. *health*,
 	*node upgrade* and *recover* do not count it. Its successor by *node replace* is one too.
 
 *node replace* _NODE_ [_ADDRESS_[:_PORT_]] [*--rack* _NAME_] [*--id* _N_]
@@ -535,17 +534,16 @@ resumes the wait.
 *node prefer* *--rack* _NAME_ [*--end*]
 	Makes the rack one of those whose nodes should lead, or ends that. Other nodes then lead a log
 	only while none of its replicas in those racks can. It returns when the setting is stored, and
-	leaders follow after _placement.balance_after_. It needs feature level 7.
+	leaders follow after _placement.balance_after_.
 
-*node upgrade* [*--level* _N_] [*--force*]
-	Raises the cluster's feature level to _N_, by default the highest.
-	Older versions cannot run in the cluster afterwards. Without *--force*, it refuses while a
-	program is attached whose libleat could not read that level, and names the process.
+*node upgrade*
+	Raises the cluster's feature level to the newest. Older versions cannot run in the cluster
+	afterwards. It exits with 1 while a node is down or runs an older version.
 
 *health* [*--strict*]
 	Exits with 0 if every log takes appends without delay, and would after the losses that its
 	replicas and the racks allow. Otherwise it lists the problems and exits with 1. *--json* prints _healthy_, the
-	arrays of node ids _down_, _disk_full_, _disk_stuck_ and _unreported_, and the arrays of logs
+	arrays of node ids _too_old_, _down_, _disk_full_, _disk_stuck_ and _unreported_, and the arrays of logs
 	_leaderless_, _stalled_, _blocked_, _restoring_, _under_replicated_, _behind_, _damaged_,
 	_backlog_, _uncompacted_, _objects_lost_ and _crowded_. If an election waits after a power cut,
 	its entry of _leaderless_ has the node ids _awaited_ and _uncertain_.
@@ -596,8 +594,8 @@ resumes the wait.
 	A dash means that there is no such figure, or that it is unknown. A star marks a figure of which
 	a part is unknown. A narrow terminal omits BYTES/S and then REPL LAG, and shortens long names.
 
-	The node asks each log's leader for its figures, which wakes no log. A leader before release 0.5
-	gives none. Its logs then have a rate and LAG only on their replicas, and COMMIT and REPL LAG only
+	The node asks each log's leader for its figures, which wakes no log. If a leader does
+	not answer, its logs have a rate and LAG only on their replicas, and COMMIT and REPL LAG only
 	on that leader.
 
 	Groups, consumers and services are read in turn, and Kafka's groups every five seconds. If the
@@ -791,10 +789,10 @@ On a standby host, _FILE_ configures its future node, and *--dir* _DIR_ names th
 
 These commands work on the data directory of a stopped node.
 
-*format* *--config* _FILE_ [*--join* _TOKEN_ | *--feature-level* _N_]
+*format* *--config* _FILE_ [*--join* _TOKEN_]
 	Creates the data directory. With _TOKEN_, from *node add* or *node replace*, the node joins an
 	existing cluster. Without it, the nodes in _FILE_ found a new one. It starts at the newest
-	feature level, unless its founders are given a lower _N_.
+	feature level.
 
 *inspect* _DIR_ [*--identity*] [*--logs*] [*--votes*] [*--journal*] [*--segments*] [*--frames*]
 	Prints each item as a line, or with *--json* as an object with the same fields. The field _kind_
@@ -891,9 +889,6 @@ head*), the command ends quietly with 0. So do *tail* and *status --watch* on SI
 	whose outcome is unknown. Or a wait for a change was interrupted, and the change continues.
 
 # ENVIRONMENT
-
-*LEAT_FEATURE_LEVEL*
-	The default of *--feature-level*, for *format* and *cluster up*.
 
 *LEAT_SOCKET*
 	The node's socket, unless an option names one.

@@ -56,8 +56,7 @@ LEAT_ECONDITION, and _detail_ is the log's next offset.
 
 With LEAT_CHAINED added to _offset_, a pipeline stops at its first failed condition. The client's
 previous append to the log must have had a condition too, and must have stored the record before
-_offset_. Batches and flat records take the flag as well. While a node may be older than release 0.4,
-the start gives LEAT_EAGAIN until the previous append has its answer.
+_offset_. Batches and flat records take the flag as well.
 
 # BURSTS
 

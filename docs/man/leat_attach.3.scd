@@ -44,7 +44,7 @@ and waits a few milliseconds for it, even in a non-blocking client. It waits up 
 answer of a node that hangs. A poll gives that memory back, in the same way, after 3 to 6 s with few
 appends. While the node is away or lacks memory, an append that needs the rest gets LEAT_EAGAIN. One
 that is larger than 443 KiB gets LEAT_ENOMEM if the node lacks memory. Quotas count the whole ring.
-The flag excludes _linger_ns_, and a node before release 0.5 ignores it.
+The flag excludes _linger_ns_.
 
 When the node restarts, the client reconnects and resubmits its pending appends. If the node's data
 directory was restored or formatted meanwhile, appends and readers fail with LEAT_ERESTORED.
@@ -64,7 +64,7 @@ LEAT_STATE_NODE_UP
 
 LEAT_STATE_NODE_SILENT
 	The node has shown this client no sign of life for 3 s: it hangs or is down, or the client has not
-	attached again since its restart. It never holds with a node of release 0.4 or earlier.
+	attached again since its restart.
 
 LEAT_STATE_NO_LEADER
 	The node knows no leader of a log that has an open reader, so newer records may be missing. The

@@ -63,9 +63,6 @@ LEAT_ECLOSED
 LEAT_ESYSTEM, LEAT_ENOMEM
 	This process has no descriptors or memory left.
 
-LEAT_EVERSION
-	The node is older than release 0.5.
-
 # SEE ALSO
 
 *libleat*(3), *leat_owner*(3)

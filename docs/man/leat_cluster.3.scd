@@ -24,8 +24,6 @@ int leat_cluster_revoke(const char *socket, uint32_t node, uint64_t below_serial
         char *explanation, size_t explanation_bytes);
 int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanation,
         size_t explanation_bytes);
-int leat_cluster_upgrade_to(const char *socket, uint32_t level_max, uint32_t *ret_level,
-        char *explanation, size_t explanation_bytes);
 int leat_log_move(const char *socket, uint32_t log, const uint32_t *nodes, unsigned count,
         char *explanation, size_t explanation_bytes);
 int leat_log_move_cancel(const char *socket, uint32_t log, char *explanation,
@@ -37,14 +35,15 @@ int leat_log_unpin(const char *socket, uint32_t log, char *explanation, size_t e
 
 Any node accepts these requests. A change needs the node's user or root. It returns when log 0 has
 committed it, or after 12 s. The data moves afterwards, and *leat_cluster_status* shows the
-progress. The first change raises the cluster's feature level to 2, which release 0.1.0 cannot read.
-*leat_cluster_upgrade* raises it to the highest that all nodes support, which must be 3 at least.
-*leat_cluster_upgrade_to* does the same, but stops at _level_max_.
+progress.
+
+*leat_cluster_upgrade* raises the cluster's feature level to the highest that all nodes support. If
+that is not the newest, _explanation_ says why.
 
 *leat_cluster_add* registers a node and returns its id. The node's *token* in the cluster view is
 the argument of *leat format --join*. If _replaces_ is set, the new node takes over that node's
 replicas, and that node leaves. *LEAT_NEW_NODE_CLIENT* in _flags_ adds a client node, which never
-holds a replica. That needs feature level 6. The successor of a client node is one too.
+holds a replica. The successor of a client node is one too.
 
 *leat_cluster_remove* moves a node's replicas to other nodes and then removes it. Its id is never
 used again. *leat_cluster_cancel* cancels a node's join, replacement or removal.
@@ -74,7 +73,7 @@ node has stopped serving: removed, banned or not_joined. *expelled_text* says so
 	*preferred* (its rack should lead),
 	*feature_level* (the highest that it supports; 0 if unknown), *replaces*, the numbers of
 	*replicas* and *leaders*, and the *token* of a joining node. *disk_bytes* and *disk_free_bytes* are
-	0 if they are not known. *disk_full*, *disk_stuck* and *unreported* are as in *leat health*.
+	0 if they are not known. *too_old*, *disk_full*, *disk_stuck* and *unreported* are as in *leat health*.
 	*disk_slow* is its problem slow-disk, and *disk_write_ns* the time of a recent write, or 0.
 	*disk_steady* is true if that time shows the slowness, and *disk_stalls* if the slowness comes and goes.
 	*known_ns* is the time since the answering node first heard that node after its last start, or 0.

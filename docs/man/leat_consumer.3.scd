@@ -37,8 +37,6 @@ int leat_consumers(const char *socket, struct leat_consumer_entry *entries, size
         size_t *ret_count);
 int leat_consumer_describe(struct leat_topic *topic, const char *name, uint64_t timeout_ns,
         uint64_t *ret_offsets, size_t max);
-int leat_consumer_offsets(struct leat_topic *topic, const char *name, uint64_t timeout_ns,
-        uint64_t *ret_offsets);
 ```
 
 # DESCRIPTION
@@ -80,7 +78,7 @@ whose outcome is unknown, and after aborting a transaction.
 
 *leat_consumers* lists up to _max_ consumers of all topics and logs. To delete one, pass its _log_
 to *leat_log_delete*(3). *leat_consumer_describe* writes a consumer's stored offsets for the first
-_max_ partitions. *leat_consumer_offsets* writes all, and gives LEAT_ETOOBIG for more than 512.
+_max_ partitions.
 
 # ERRORS
 

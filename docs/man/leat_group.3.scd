@@ -76,9 +76,6 @@ LEAT_ESESSIONS
 LEAT_EBUSY
 	From resetting: a member's lease still runs.
 
-LEAT_EVERSION, LEAT_EPERM
-	From joining: the feature level is below 4 and could not be raised.
-
 # SEE ALSO
 
 *leat_consumer*(3), *leat_stream*(3), docs/develop/topics.md

@@ -35,8 +35,7 @@ int leat_restore_append_stored(struct leat_client *client, uint32_t log,
 A message is a record with a key, headers or both. Any log takes messages. A reader's _data_ is the
 value alone. A NULL key means none, which differs from an empty key. Header names may repeat. A
 message counts towards the log's largest entry with its key, its headers, 12 bytes, and 8 bytes for
-each header. Messages need feature level 3: the first one after an attach waits and fails as
-*leat_txn_begin*(3) does.
+each header.
 
 *leat_message_start*, *leat_message_append*, *leat_txn_add_message* and *leat_batch_add_message* are
 *leat_append_start*(3), *leat_append*(3), *leat_txn_add*(3) and *leat_batch_add*(3) for a message. A
@@ -48,8 +47,8 @@ as that record. *leat_reader_key* returns 1, or 0 if there is no key. *leat_read
 up to _max_ headers and returns how many there are.
 
 *leat_reader_stored* gives the bytes as the log holds them. It returns 1 if they begin with a key
-and headers, else 0. *leat_restore_append_stored* is *leat_restore_append*(3) for such bytes, with
-that return value as _keyed_.
+and headers, else 0. *leat_restore_append_stored* restores such bytes, with that return value as
+_keyed_: see *leat_restore*(3).
 
 # ERRORS
 

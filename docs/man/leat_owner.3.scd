@@ -34,7 +34,7 @@ int leat_audit_refusal(const char *socket, const struct leat_actor *actor,
 
 # DESCRIPTION
 
-These calls are for gateways. They need feature level 4, and an operator's first use raises it.
+These calls are for gateways.
 
 ## Owner epochs
 
@@ -69,8 +69,7 @@ LEAT_STAMP_COMMIT, LEAT_STAMP_ABORT, LEAT_STAMP_VOID
 
 Readers, consumers, groups and feeds give only the records that count. At a record without a verdict
 they behave as at the end of the log. With LEAT_READ_UNCOMMITTED added to the _level_ of
-*leat_reader_open*, a reader gives the others and the markers too. The library of release
-0.2.0 stops with LEAT_EVERSION at a batch with a marker, a split record or a transaction's record.
+*leat_reader_open*, a reader gives the others and the markers too.
 
 *leat_partition_reader_open* opens a durable topic reader of one partition. With
 LEAT_PARTITION_UNCOMMITTED it ignores LEAT_STAMP_TXN.
@@ -86,8 +85,8 @@ flag, the caller has no table at _offset_ or after a seek.
 
 An envelope with LEAT_STAMP_COMPRESSED stands for several records, and must be alone in its batch. Its
 key is a *struct leat_compressed_head*, and its value the compressed records of a Kafka batch. The
-caller must have checked them. Only the node's user and root may append it. The append waits for
-feature level 6. A service's topics refuse it.
+caller must have checked them. Only the node's user and root may append it.
+A service's topics refuse it.
 
 Readers give its records one by one. *leat_reader_keep_compressed* makes a reader give the envelope
 itself, if _keeps_ has the bit 1 << _codec_. A batch that begins below the reader's offset also needs
@@ -98,7 +97,7 @@ expanded records of its current batch.
 
 A run is one frame with up to 1,024 records of a service's commands or output
 (docs/internals/format.md). To append one, make it the only record of a batch, and commit that with
-_ack_ | LEAT_STORED | LEAT_STORED_RUN. The append waits for feature level 7. The result's
+_ack_ | LEAT_STORED | LEAT_STORED_RUN. The result's
 _record_count_ is the run's.
 
 The output takes a run only from a user who may administer it. A service's topics refuse any other
@@ -112,7 +111,7 @@ higher bit, a reader gives the whole run as one record, at the offset that it wa
 
 *leat_act_for* returns _function_(_context_). The audit log's lines about the changes that it makes name
 the _actor_'s uid and login. The caller's own rights still apply. *leat_audit_refusal* records that the
-caller has refused the _actor_ an _action_ on _name_, _count_ times. Both need no feature level, and only the
+caller has refused the _actor_ an _action_ on _name_, _count_ times. Only the
 node's user and root may use them: the requests of others end with LEAT_EPERM.
 
 # ERRORS
@@ -126,14 +125,8 @@ LEAT_EDISOWNED
 LEAT_ECLOSED
 	As a result: the node no longer knows whether the append was refused.
 
-LEAT_EAGAIN
-	Also: a non-blocking client checks the feature level after each attach. An open batch stays open.
-
 LEAT_EINVAL
 	A stamp's size or flags are wrong, or there is no such partition.
-
-LEAT_EPERM, LEAT_EVERSION
-	The feature level is below 4, and this user cannot raise it, or a node lacks it.
 
 The other errors are those of *leat_batch*(3) and *leat_consumer*(3).
 

@@ -27,7 +27,7 @@ returns 0.
 Waiting may be level-triggered or edge-triggered. With a topic reader, the descriptor becomes
 readable once a second, so that the reader looks for added partitions.
 
-The node wakes the client at once. A node of release 0.5 or older does so only with *worker.idle: block*, and otherwise checks every millisecond.
+The node wakes the client at once.
 
 # ERRORS
 

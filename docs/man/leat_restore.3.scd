@@ -11,27 +11,19 @@ leat_restore - append records with their original offsets and timestamps
 *#include <leat/leat.h>*
 
 ```
-int leat_restore_create(const char *socket, const struct leat_log_entry *settings,
-        uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log, char *explanation,
-        size_t explanation_bytes);
 int leat_restore_origin(struct leat_client *client, uint32_t log, uint64_t offset,
         uint64_t timeout_ns, struct leat_result *result);
-int leat_restore_append(struct leat_client *client, uint32_t log,
-        const struct leat_record *record, uint64_t timeout_ns);
 ```
 
 # DESCRIPTION
 
 *leat restore* is built on these functions. They are for the node's user and root.
 
-*leat_restore_create* is *leat_log_create_replicas* for the owner _settings->owner_uid_. The log of
-any other caller belongs to that caller.
-
 *leat_restore_origin* makes _offset_ the next offset of a log that never had a record. Readers get
-LEAT_ETRIMMED for lower offsets. It needs feature level 2: call *leat_cluster_upgrade* first, or the
-log's leader does not answer.
+LEAT_ETRIMMED for lower offsets.
 
-*leat_restore_append* starts a durable append, like *leat_append_start*. It uses _data_, _length_,
+*leat_restore_append_stored*, of *leat_message*(3), starts a durable append, like *leat_append_start*.
+It uses _data_, _length_,
 _offset_ and _time_ns_ of the record. The result's _user_ is the offset. Log time never goes back, so
 a timestamp below the log's newest is raised to that.
 

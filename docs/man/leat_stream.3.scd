@@ -61,7 +61,7 @@ log's offsets may be given to other records, so include it in the key of a cache
 retention it fails with LEAT_ERETENTION instead. docs/reference/single-log-services.md has the rules.
 
 *leat_log_create_sparse* is *leat_log_create_replicas*(3) for a log whose arena holds memory only
-while the log is in use. It raises the feature level to 4.
+while the log is in use.
 
 *leat_topic_info_init* sets a topic's defaults. *leat_topic_define* creates a topic with all
 settings, and with a name of up to 249 bytes. *leat_topic_describe* and *leat_topic_list* read those
@@ -80,9 +80,6 @@ reads up to an offset must read on while the records are compacted, or its table
 # ERRORS
 
 The errors of *leat_topic*(3), and:
-
-LEAT_EVERSION, LEAT_EPERM
-	The call needs feature level 4, which could not be raised.
 
 LEAT_EINVAL
 	A _size_ is too small, the topic has more partitions already, or it is not compacted.

@@ -54,9 +54,6 @@ frees it with *leat_tier_close*(). In between it calls one of these in a loop:
 *LEAT_EINVAL*
 	The size is below two segments, or the topic is compacted.
 
-*LEAT_EVERSION*
-	A node does not support feature level 4.
-
 *LEAT_EIO*
 	The store has failed. Call again.
 

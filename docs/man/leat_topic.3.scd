@@ -20,8 +20,6 @@ int leat_topic_configure(const char *socket, const char *name, uint64_t retentio
         uint64_t retention_ns, char *explanation, size_t explanation_bytes);
 int leat_topic_allow(const char *socket, const char *name, const struct leat_grant *grants,
         unsigned count, char *explanation, size_t explanation_bytes);
-int leat_topics(const char *socket, struct leat_topic_entry *entries, size_t max,
-        size_t *ret_count);
 int leat_topic_find(const char *socket, const char *name,
         struct leat_topic_entry *ret_entry, uint32_t *logs, size_t max);
 int leat_topic_open(struct leat_client *client, const char *name,
@@ -37,9 +35,8 @@ uint32_t leat_key_partition(const void *key, size_t length, uint32_t partitions)
 
 # DESCRIPTION
 
-A topic is a number of logs, its partitions. From feature level 4 on, each call changes a topic at
-once. Below that level it changes the logs one by one: if it is interrupted, call it again.
-*leat_stream*(3) has long names, growing and compaction.
+A topic is a number of logs, its partitions. Each call changes a topic at once.
+*leat_stream*(3) has the list of topics, long names, growing and compaction.
 
 *leat_topic_create* creates or completes the topic whose name is in _settings_. The other settings
 and _replicas_ apply to each partition, as in *leat_log_create_replicas*(3). The default segment is
@@ -50,7 +47,7 @@ level to 4, or to 3 while a node supports no more.
 *leat_topic_delete*, *leat_topic_configure* and *leat_topic_allow* do to all of a topic's logs what
 *leat_log*(3) describes for one. Deleting also removes the topic's consumers and groups.
 
-*leat_topics* lists up to _max_ topics. *leat_topic_find* describes one, and writes the logs of its
+*leat_topic_find* describes a topic, and writes the logs of its
 first _max_ partitions. A missing partition's log is 0.
 
 *leat_topic_open* opens a complete topic for a client. *leat_topic_open_log* opens a plain log as a

@@ -32,8 +32,7 @@ A client builds one transaction at a time. It has up to LEAT_TXN_LOGS logs, and 
 LEAT_TXN_RECORDS records for each. It ends like an append, as ok, no or unknown: see
 *leat_outcome*(3). docs/develop/topics.md states the guarantees.
 
-*leat_txn_begin* opens a transaction. Transactions need feature level 3. The first call after an
-attach asks the node for the level, and raises it if the caller is the node's user or root.
+*leat_txn_begin* opens a transaction.
 
 *leat_txn_add* adds a copy of a record. The records for one log must fit its largest entry. Count 56
 bytes for each record, and 48 plus 16 for each log of the transaction. *leat_txn_expect* makes the
@@ -71,10 +70,6 @@ LEAT_ENOLOG, LEAT_EACCESS, LEAT_EFENCEDOUT
 
 LEAT_EINVAL
 	The transaction is empty, none is open, or one is open already.
-
-LEAT_EPERM, LEAT_EVERSION, LEAT_ENOLEADER
-	From *leat_txn_begin*: an operator must run *leat node upgrade*, a node runs a release without
-	transactions, or the level could not be raised in time.
 
 All of these mean that nothing was appended. After LEAT_EDEADLINE from a commit the outcome is
 unknown. After LEAT_EDEADLINE from *leat_txn_wait* the transaction is committed, and the call can be

@@ -188,27 +188,6 @@ renewal that takes longer goes on, and a later call sees its result.
 :  for the timeout; without one, 5 to 12 s for each request
 :  the same; use leat_call_start
 
-# NAMES
-
-leat/names.h has consistent names for some functions and errors:
-
-[[ *name*
-:[ *stands for*
-|  leat_append_at_start
-:  leat_append_at
-|  leat_append_at_wait
-:  leat_append_if
-|  leat_publish_start
-:  leat_publish
-|  leat_batch_commit_start
-:  leat_batch_commit
-|  leat_batch_commit_at_start
-:  leat_batch_commit_at
-|  LEAT_ERECORDED
-:  LEAT_EUNKNOWN, which is a success
-|  LEAT_ESTOPPED
-:  LEAT_EFENCED, which is about a node
-
 # SEE ALSO
 
 *leat*(1), docs/start/guide.md

@@ -81,7 +81,7 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 	Durable and then replicated appends have 64 bytes with 1, 64 and 4,096 in flight, 1 KiB with
 	4,096, and 64 KiB with 64. Calls with logged and then with direct replies have 64 bytes with 1
 	and 4,096 in flight. Each of the four also has 288 bytes at 1,000, 10,000, 100,000, 500,000 and
-	1,000,000 a second. Below feature level 6, the calls are left out.
+	1,000,000 a second.
 
 	The page also has the node's profile, this host's hardware, its bare disk write, and the findings of *leat doctor*
 	for the node of *--config*. The round trip to each peer is the lowest moving average that the

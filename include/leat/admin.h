@@ -36,8 +36,8 @@ LEAT_API void leat_free(void *memory);
  * up. Only equality has a meaning. 0: the node is too old to tell. Errors: as leat_logs. */
 LEAT_API int leat_logs_version(const char *socket, uint64_t *ret_catalogue, uint64_t *ret_leaders);
 
-/* The most grants of leat_log_allow and leat_topic_allow. More than LEAT_LOG_GRANTS need feature
- * level 6, and only that many may have LEAT_MAY_ADMIN. A leat_log_entry shows the first ones. */
+/* The most grants of leat_log_allow and leat_topic_allow. Only LEAT_LOG_GRANTS of them may
+ * have LEAT_MAY_ADMIN. A leat_log_entry shows the first ones. */
 #define LEAT_ALLOW_GRANTS 32u
 
 struct leat_log_grants {

@@ -20,8 +20,8 @@ extern "C" {
  * the caller frees. leat_cluster(3) lists the fields. Errors: as of leat_logs. */
 LEAT_API int leat_cluster_status(const char *socket, char **ret_json);
 
-/* A client node serves the applications of its host, and never holds a replica. It needs feature
- * level 6. The successor of a client node is one too. */
+/* A client node serves the applications of its host, and never holds a replica. The successor of
+ * a client node is one too. */
 #define LEAT_NEW_NODE_CLIENT 1u
 
 struct leat_new_node {
@@ -56,15 +56,10 @@ LEAT_API int leat_cluster_drain(const char *socket, uint32_t node, int drained, 
 LEAT_API int leat_cluster_revoke(const char *socket, uint32_t node, uint64_t below_serial,
                                  char *explanation, size_t explanation_bytes);
 
-/* Raises the feature level to the highest that all nodes support, which must be 3 at least. If that
- * is below this node's highest, `explanation` says why. Every other change first raises the level
- * to 2. Older versions of leatd cannot run in the cluster afterwards. */
+/* Raises the feature level to the highest that all nodes support. If that is below this node's
+ * highest, `explanation` says why. Older versions of leatd cannot run in the cluster afterwards. */
 LEAT_API int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanation,
                                   size_t explanation_bytes);
-
-/* The same, but not above `level_max`. */
-LEAT_API int leat_cluster_upgrade_to(const char *socket, uint32_t level_max, uint32_t *ret_level,
-                                     char *explanation, size_t explanation_bytes);
 
 /* Makes `count` nodes (at most LEAT_REPLICAS_MAX) the log's replicas, and pins it there. */
 LEAT_API int leat_log_move(const char *socket, uint32_t log, const uint32_t *nodes, unsigned count,

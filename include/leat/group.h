@@ -6,7 +6,7 @@
  * member holds its partitions under a lease. It has no thread of its own: leat_group_next,
  * leat_group_wait and leat_group_renew renew the lease, so call one of them at least twice in each
  * lease. A member gives a partition to another one only when it has committed all that it read
- * there, or when its lease has run out. Until then it reads on there. Groups need feature level 4.
+ * there, or when its lease has run out. Until then it reads on there.
  *
  * A member belongs to its client's thread. Close it before its topic. It calls leat_topic_refresh
  * on that topic, so size any table of partitions for LEAT_TOPIC_PARTITIONS_MAX.

@@ -181,7 +181,7 @@ LEAT_API void leat_claim_abort(struct leat_client *client);
 LEAT_API int leat_poll(struct leat_client *client, struct leat_result *results, unsigned max);
 
 /* leat_poll until there is one result at least; LEAT_EDEADLINE when there is none in time. Spins
- * briefly, then sleeps. The node wakes it; beside a polling one of release 0.5, it polls. */
+ * briefly, then sleeps. The node wakes it. */
 LEAT_API int leat_wait(struct leat_client *client, struct leat_result *results, unsigned max,
                        uint64_t timeout_ns);
 
@@ -198,7 +198,7 @@ LEAT_API int leat_append(struct leat_client *client, uint32_t log, const void *d
  * It is the client's: not to be read or closed. It is armed by looking and finding nothing, so
  * after it woke call leat_poll until it returns 0, leat_reader_next until LEAT_EAGAIN or
  * LEAT_ENONODE, leat_events until it returns 0, whichever are used; it may wake for nothing. The
- * node makes it readable at once. One of release 0.5 whose workers poll checks every millisecond.
+ * node makes it readable at once.
  * It may be watched level-triggered or edge-triggered. Errors: ESYSTEM. */
 LEAT_API int leat_poll_fd(struct leat_client *client);
 
@@ -212,9 +212,7 @@ LEAT_API int leat_poll_fd(struct leat_client *client);
 
 /* Added to the `offset` of a conditional append or batch, this makes a pipeline stop at its first
  * failed condition. The client's previous append to the log must have had a condition too, and must
- * have stored the record before `offset`. Otherwise this one ends with LEAT_ECONDITION. While a
- * node may be older than release 0.4, the start gives LEAT_EAGAIN until that append has its answer.
- */
+ * have stored the record before `offset`. Otherwise this one ends with LEAT_ECONDITION. */
 #define LEAT_CHAINED (1ull << 63)
 
 /* leat_append_start with a condition. */
@@ -374,7 +372,7 @@ enum leat_may {
     LEAT_MAY_ADMIN =
         8, /* all that the owner may: fences, retention, access, deletion; users only */
     /* On a service's NAME.in: calls and queries through leat-grpc, and nothing else. A grant with
-     * it has no other right, and needs feature level 7. */
+     * it has no other right. */
     LEAT_MAY_INVOKE = 16,
 };
 
@@ -590,22 +588,10 @@ LEAT_API int leat_damage_accept(const char *socket, uint32_t log, char *explanat
  * transactions wait until the mark is gone. Services and consumers do not open such a log. */
 #define LEAT_RETENTION_RESTORING (36500ull * 86400 * 1000000000 + 1)
 
-/* leat_log_create_replicas for the user `settings->owner_uid`. Other callers own their log. */
-LEAT_API int leat_restore_create(const char *socket, const struct leat_log_entry *settings,
-                                 uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
-                                 char *explanation, size_t explanation_bytes);
-
 /* Makes `offset` (below 2^63) the next offset of a log whose next offset is 0 (else ECONDITION).
- * Lower ones read as trimmed. Call leat_cluster_upgrade first. Durable; waits as leat_append. */
+ * Lower ones read as trimmed. Durable; waits as leat_append. */
 LEAT_API int leat_restore_origin(struct leat_client *client, uint32_t log, uint64_t offset,
                                  uint64_t timeout_ns, struct leat_result *result);
-
-/* Starts a durable append of `record`: its data, length, offset and time_ns. The append ends with
- * LEAT_ECONDITION unless the log's next offset equals the record's, modulo 2^32. A timestamp below
- * the log's time is raised to it. The result's `user` is the offset. Errors: as leat_append_start.
- */
-LEAT_API int leat_restore_append(struct leat_client *client, uint32_t log,
-                                 const struct leat_record *record, uint64_t timeout_ns);
 
 #ifdef __cplusplus
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * For a gateway that appends on behalf of remote producers, as leat-kafka does: owner epochs,
- * stamped records, and readers of one partition, which need feature level 4; and the audit log.
+ * stamped records, readers of one partition, and the audit log.
  * leat/stream.h explains `size`.
  */
 #ifndef LEAT_OWNER_H
@@ -92,8 +92,7 @@ LEAT_API int leat_reader_nullable_headers(const struct leat_reader *reader,
  * batches. Its time is their highest; without one they have the log's time. The stamp's codec is 1
  * for gzip, 2 for snappy, 3 for lz4 or 4 for zstd. The caller must have checked the records.
  *
- * It must be alone in its batch. Only the node's user and root may append it, and the append waits
- * for feature level 6. */
+ * It must be alone in its batch. Only the node's user and root may append it. */
 
 struct leat_compressed_head {
     uint16_t last_index; /* the number of records, less one */
@@ -119,8 +118,8 @@ LEAT_API size_t leat_reader_expanded_bytes(const struct leat_reader *reader);
  * A run is one frame with many records of a service's commands or output. libleat-service writes
  * them (docs/internals/format.md), and readers get the records. */
 
-/* Added to `ack | LEAT_STORED` of a batch's commit: its only record is a run. The append waits for
- * feature level 7. It ends with EPERM or EACCESS if the log does not take this run. */
+/* Added to `ack | LEAT_STORED` of a batch's commit: its only record is a run. It ends with
+ * EPERM or EACCESS if the log does not take this run. */
 #define LEAT_STORED_RUN 512u
 /* For leat_reader_keep_compressed; LEAT_KEEP_ALL does not include it. The reader gives a run as one
  * record, as with LEAT_KEEP_BEGUN, and leat_reader_stored then returns LEAT_READ_RUN. A higher bit

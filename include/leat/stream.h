@@ -82,7 +82,7 @@ struct leat_log_label {
     uint32_t parent_log;          /* 0: none, or it was deleted */
     uint32_t index; /* of a partition or its image: its number. Of a topic: its partitions */
     /* Changes whenever offsets may be given to other records: at a restore, a forced recovery, and
-     * a rollback of a data directory. 0 below feature level 4. */
+     * a rollback of a data directory. */
     uint64_t history;
 };
 
@@ -97,7 +97,7 @@ LEAT_API int leat_log_create_sparse(const char *socket, const struct leat_log_en
 
 /* Gives a plain log the role LEAT_LOG_SERVICE for good, as libleat-service does. No retention then
  * trims it: an age is refused, and its retention_bytes (*ret_limit_bytes) is a size beyond which
- * appends wait. That needs feature level 5 and the right to administer the log. Returns 1 if the
+ * appends wait. That needs the right to administer the log. Returns 1 if the
  * log has the role, and 0 if it cannot get it now but has no retention either. Errors: ERETENTION
  * (it cannot get the role, and has a retention), and as leat_log_configure. */
 LEAT_API int leat_log_protect(const char *socket, uint32_t log, uint64_t *ret_limit_bytes);
@@ -141,12 +141,12 @@ struct leat_topic_info {
  * tombstones. */
 LEAT_API void leat_topic_info_init(struct leat_topic_info *info, size_t size);
 
-/* leat_topic_create with all settings. A compacted topic, and a name that is no legal log name of
- * at most 37 bytes, need feature level 4: EPERM and EVERSION say that it could not be raised. */
+/* leat_topic_create with all settings. */
 LEAT_API int leat_topic_define(const char *socket, const struct leat_topic_info *info,
                                uint64_t timeout_ns, char *explanation, size_t explanation_bytes);
 
-/* leat_topic_find and leat_topics with all settings. All of `infos` have the size of the first. */
+/* leat_topic_find with all settings, and up to `max` topics, oldest first. *ret_count is how many
+ * there are. All of `infos` have the size of the first. */
 LEAT_API int leat_topic_describe(const char *socket, const char *name, struct leat_topic_info *info,
                                  uint32_t *logs, size_t max);
 LEAT_API int leat_topic_list(const char *socket, struct leat_topic_info *infos, size_t max,
@@ -158,7 +158,7 @@ LEAT_API int leat_topic_alter(const char *socket, const struct leat_topic_info *
                               char *explanation, size_t explanation_bytes);
 
 /* Raises the number of partitions, and returns when all take appends. Keys then map to other
- * partitions. Needs feature level 4. Errors: as leat_topic_define; ENOTFOUND; EEXISTS if the topic
+ * partitions. Errors: as leat_topic_define; ENOTFOUND; EEXISTS if the topic
  * has that number already, and EINVAL if it has more. */
 LEAT_API int leat_topic_grow(const char *socket, const char *name, uint32_t partitions,
                              uint64_t timeout_ns, char *explanation, size_t explanation_bytes);

@@ -14,8 +14,7 @@ extern "C" {
 
 /* Sets how much of a log, or of each partition of a topic, stays on the nodes. It is rounded down
  * to MiB, and is two segments at least. 0 ends the uploads; what is stored stays readable. `topic`
- * is NULL for a log. Needs feature level 4. Errors: as leat_log_configure, ENOTFOUND and EVERSION.
- */
+ * is NULL for a log. Errors: as leat_log_configure, and ENOTFOUND. */
 LEAT_API int leat_local_bytes_set(const char *socket, uint32_t log, const char *topic,
                                   uint64_t local_bytes, char *explanation,
                                   size_t explanation_bytes);

@@ -15,8 +15,7 @@ extern "C" {
  *
  * A message is a record with a key, headers or both. Any log takes messages. A reader's
  * leat_record.data is the value alone. A message counts towards the log's largest entry with its
- * key, its headers, 12 bytes, and 8 bytes for each header. Messages need feature level 3: the
- * first one after an attach waits and fails as leat_txn_begin does. */
+ * key, its headers, 12 bytes, and 8 bytes for each header. */
 
 #define LEAT_MESSAGE_HEADERS 65535u
 
@@ -67,8 +66,11 @@ LEAT_API int leat_reader_headers(const struct leat_reader *reader, struct leat_h
 LEAT_API int leat_reader_stored(const struct leat_reader *reader, const void **ret_data,
                                 size_t *ret_length);
 
-/* leat_restore_append for a record whose `data` and `length` are from leat_reader_stored. `keyed`
- * is what that call returned. */
+/* Starts a durable append of a restored `record` (leat.h): its offset and time_ns, and the `data`
+ * and `length` from leat_reader_stored. `keyed` is what that call returned. The append ends with
+ * LEAT_ECONDITION unless the log's next offset equals the record's, modulo 2^32. A timestamp below
+ * the log's time is raised to it. The result's `user` is the offset. Errors: as leat_append_start.
+ */
 LEAT_API int leat_restore_append_stored(struct leat_client *client, uint32_t log,
                                         const struct leat_record *record, int keyed,
                                         uint64_t timeout_ns);
@@ -76,14 +78,13 @@ LEAT_API int leat_restore_append_stored(struct leat_client *client, uint32_t log
 /* ---- topics ----
  *
  * A topic is a number of logs, its partitions, named NAME.0, NAME.1 and so on. An empty log named
- * NAME.topic-N stands for the topic. From feature level 4 on, each call changes a topic at once.
- * Below that it changes the logs one by one: if it is interrupted, call it again. A topic that
+ * NAME.topic-N stands for the topic. Each call changes a topic at once. A topic that
  * lacks a partition cannot be opened. leat/stream.h has long names, growing and compaction.
  * `explanation` may be NULL. */
 
-#define LEAT_TOPIC_PARTITIONS     512u /* the most below feature level 4 */
+#define LEAT_TOPIC_PARTITIONS     512u /* superseded: a topic may have more */
 #define LEAT_TOPIC_PARTITIONS_MAX 1024u
-#define LEAT_TOPIC_NAME_BYTES     38u /* with the zero; the logs of a longer name get a short form */
+#define LEAT_TOPIC_NAME_BYTES 38u /* with the zero; the logs of a longer name get a short form */
 
 struct leat_topic_entry {
     char name[LEAT_LOG_NAME_BYTES]; /* the short form, which every call accepts too */
@@ -112,10 +113,6 @@ LEAT_API int leat_topic_configure(const char *socket, const char *name, uint64_t
                                   size_t explanation_bytes);
 LEAT_API int leat_topic_allow(const char *socket, const char *name, const struct leat_grant *grants,
                               unsigned count, char *explanation, size_t explanation_bytes);
-
-/* Up to `max` topics, oldest first; *ret_count: how many there are. Errors: as leat_logs. */
-LEAT_API int leat_topics(const char *socket, struct leat_topic_entry *entries, size_t max,
-                         size_t *ret_count);
 
 /* The topic of that name, or ENOTFOUND. Writes the logs of its first `max` partitions; 0 stands for
  * a missing one. */
@@ -244,9 +241,6 @@ LEAT_API int leat_consumers(const char *socket, struct leat_consumer_entry *entr
  * such consumer, or it has stored nothing yet), EACCESS, and those of leat_consumer_rewind. */
 LEAT_API int leat_consumer_describe(struct leat_topic *topic, const char *name, uint64_t timeout_ns,
                                     uint64_t *ret_offsets, size_t max);
-/* The same for all partitions. ETOOBIG: there are more than LEAT_TOPIC_PARTITIONS. */
-LEAT_API int leat_consumer_offsets(struct leat_topic *topic, const char *name, uint64_t timeout_ns,
-                                   uint64_t *ret_offsets);
 
 #ifdef __cplusplus
 }

@@ -29,11 +29,7 @@ extern "C" {
 #define LEAT_TXN_LOGS    64u   /* of one transaction */
 #define LEAT_TXN_RECORDS 1024u /* for each of its logs */
 
-/* Opens a transaction. Transactions need feature level 3. The first call after an attach asks the
- * node for it, and raises the level if the caller is the node's user or root; that waits up to
- * 12 s. Errors: EINVAL (one is open), EPERM (an operator must run `leat node upgrade`), EVERSION (a
- * node runs a release without transactions), ENOLEADER (the level could not be raised in time),
- * EAGAIN, ENONODE, ENOMEM. */
+/* Opens a transaction. Errors: EINVAL (one is open), ENOMEM, and those of a failed client. */
 LEAT_API int leat_txn_begin(struct leat_client *client);
 
 /* Adds a copy of a record. Errors: ENOLOG, EACCESS, EAGAIN (call again), EINVAL (none is open),

@@ -22,11 +22,10 @@ static void cut_send(struct peer_table *peers, unsigned peer, unsigned worker,
                     (uint32_t)payload_bytes);
 }
 
-static bool link_reads_cuts(const struct peer_table *peers, const struct node_peer *peer,
+static bool link_can_answer(const struct peer_table *peers, const struct node_peer *peer,
                             unsigned worker)
 {
-    return !peer->is_client && peer->wire_version >= LEAT_WIRE_VERSION_CUT &&
-           link_is_needed(peers, peer, worker) && peer->links[worker].known &&
+    return !peer->is_client && link_is_needed(peers, peer, worker) && peer->links[worker].known &&
            peers_is_live(peers, peer);
 }
 
@@ -163,12 +162,8 @@ static int attempt_begin(struct cut_table *cuts, struct node_command *command)
     cuts->source_count = 0;
     for (unsigned i = 0; i < peers->count; i++) {
         const struct node_peer *peer = &peers->all[i];
-        bool is_older = peer->wire_version != 0 ? peer->wire_version < LEAT_WIRE_VERSION_CUT
-                                                : peers_ignores_probes(peer);
-        if (is_older && peers_is_live(peers, peer))
-            return LEAT_EVERSION;
         for (unsigned worker = 0; worker < peer->worker_count; worker++) {
-            if (link_reads_cuts(peers, peer, worker))
+            if (link_can_answer(peers, peer, worker))
                 cuts->sources[cuts->source_count++] = (struct cut_source){
                     peer->node_id, (uint8_t)i, (uint8_t)worker, .is_awaited = true};
         }
@@ -189,7 +184,7 @@ static int hold_spread(struct log_table *logs, const struct leat_cut_request *re
     for (unsigned i = 0; i < logs->peers->count; i++) {
         const struct node_peer *peer = &logs->peers->all[i];
         for (unsigned worker = 0; worker < peer->worker_count; worker++) {
-            if (link_reads_cuts(logs->peers, peer, worker))
+            if (link_can_answer(logs->peers, peer, worker))
                 cut_send(logs->peers, i, worker, &body, &request->hold, sizeof(request->hold));
         }
     }

@@ -332,8 +332,7 @@ static int judge_budget(const struct node_catalogue *catalogue,
     uint64_t bytes = sums.memory_bytes, own_bytes = sums.own_arena_bytes + row->arena_bytes;
     uint32_t own = sums.own_count;
     if (sums.count >= catalogue_logs_max(catalogue)) {
-        snprintf(why, why_bytes, "the cluster already has the maximum of %u logs%s", sums.count,
-                 catalogue_has_labels(catalogue) ? "" : ": 'leat node upgrade' raises it");
+        snprintf(why, why_bytes, "the cluster already has the maximum of %u logs", sums.count);
         return LEAT_EBUDGET;
     }
     if (bytes + row->arena_bytes > limits->arena_budget_bytes) {
@@ -470,15 +469,8 @@ static int judge_service_topic(const struct node_catalogue *catalogue,
     return LEAT_EINVAL;
 }
 
-int catalogue_validate_access(const struct node_catalogue *catalogue,
-                              const struct leat_access *access, char *why, unsigned why_bytes)
+int catalogue_validate_access(const struct leat_access *access, char *why, unsigned why_bytes)
 {
-    if (leat_access_has_invoke(access) && catalogue->feature_level < LEAT_FEATURE_LEVEL_INVOKE) {
-        (void)snprintf(why, why_bytes,
-                       "the right invoke needs feature level %u: run 'leat node upgrade' first",
-                       LEAT_FEATURE_LEVEL_INVOKE);
-        return LEAT_EINVAL;
-    }
     if (leat_access_is_legal(access))
         return LEAT_OK;
     snprintf(why, why_bytes,
@@ -502,7 +494,7 @@ static int judge_create(const struct node_catalogue *catalogue,
         snprintf(why, why_bytes, "there is a log of that name");
         return LEAT_EEXISTS;
     }
-    int rc = catalogue_validate_access(catalogue, &row->access, why, why_bytes);
+    int rc = catalogue_validate_access(&row->access, why, why_bytes);
     if (rc == LEAT_OK)
         rc = judge_sizes(row, limits, why, why_bytes);
     if (rc == LEAT_OK)
@@ -567,7 +559,7 @@ int catalogue_judge(const struct node_catalogue *catalogue,
     }
     int rc = judge_retention(&row, why, why_bytes);
     if (rc == LEAT_OK)
-        rc = catalogue_validate_access(catalogue, &row.access, why, why_bytes);
+        rc = catalogue_validate_access(&row.access, why, why_bytes);
     if (rc == LEAT_OK && payload->operation == LEAT_CATALOGUE_CONFIGURE)
         rc = judge_compacted(catalogue, known, &row, why, why_bytes);
     if (rc == LEAT_OK && payload->operation == LEAT_CATALOGUE_CONFIGURE)

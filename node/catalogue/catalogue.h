@@ -107,8 +107,7 @@ void catalogue_configure(struct node_catalogue *catalogue, uint32_t index,
 int catalogue_apply(struct node_catalogue *catalogue, const struct leat_catalogue_payload *payload);
 
 /* May a log have these grants? Returns 0, or LEAT_EINVAL and `why`. */
-int catalogue_validate_access(const struct node_catalogue *catalogue,
-                              const struct leat_access *access, char *why, unsigned why_bytes);
+int catalogue_validate_access(const struct leat_access *access, char *why, unsigned why_bytes);
 
 /* May this change be made? Completes the row of a CREATE (id, generation, time) and of the others
  * (what they leave as it is). Returns 0 or an error that `why` (one line) explains. */

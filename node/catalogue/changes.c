@@ -131,11 +131,6 @@ static int validate_prefer(const struct change *change)
     const struct leat_node_row *asked = &change->request->node;
     uint64_t nodes = racks_named(catalogue, asked->rack);
     char racks[128];
-    if (catalogue->feature_level < LEAT_FEATURE_LEVEL_PREFERRED_RACKS)
-        return change_refuse(
-            change, LEAT_EINVAL,
-            "a preferred rack needs feature level %u: run 'leat node upgrade' first",
-            LEAT_FEATURE_LEVEL_PREFERRED_RACKS);
     if (nodes == 0)
         return change_refuse(change, LEAT_EINVAL, "no node is in rack '%.*s'; the racks are %s",
                              (int)LEAT_RACK_BYTES, asked->rack,
@@ -222,10 +217,6 @@ static struct leat_node_row joining_row(const struct change *change, int replace
 static int check_client_node(const struct change *change, int replaced)
 {
     const struct node_catalogue *catalogue = change->catalogue;
-    if (catalogue->feature_level < LEAT_FEATURE_LEVEL_CLIENT_NODES)
-        return change_refuse(change, LEAT_EINVAL,
-                             "a client node needs feature level %u: run 'leat node upgrade' first",
-                             LEAT_FEATURE_LEVEL_CLIENT_NODES);
     if (replaced >= 0 && !leat_node_is_client(&catalogue->nodes[replaced]))
         return change_refuse(change, LEAT_EINVAL,
                              "a client node cannot take the replicas of node %" PRIu32
@@ -434,13 +425,6 @@ static int judge_moved(const struct change *change)
     return LEAT_OK;
 }
 
-static uint32_t higher_level(const struct node_catalogue *catalogue,
-                             const struct leat_cluster_request *request)
-{
-    uint32_t wanted = leat_upgrade_level(request);
-    return wanted > catalogue->feature_level ? wanted : catalogue->feature_level;
-}
-
 int changes_judge(const struct node_catalogue *catalogue, const struct node_health *health,
                   const struct leat_cluster_request *request,
                   struct leat_cluster_payload *ret_payload, char *why, unsigned why_bytes)
@@ -450,7 +434,7 @@ int changes_judge(const struct node_catalogue *catalogue, const struct node_heal
     switch (request->operation) {
     case LEAT_CLUSTER_UPGRADE:
         ret_payload->effect = LEAT_EFFECT_LEVEL;
-        ret_payload->result = higher_level(catalogue, request);
+        ret_payload->result = leat_upgrade_level(request);
         return LEAT_OK;
     case LEAT_CLUSTER_ADD:
         return judge_add(&change);

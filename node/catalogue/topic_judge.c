@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/layout/grants.h"
 #include "base/layout/log_names.h"
 #include "tally.h"
@@ -224,10 +225,6 @@ static int check_for_service(const struct trial *trial, uint32_t partitions)
     uint64_t age_ns = trial->head->row.retention_ns;
     if (flag == 0)
         return LEAT_OK;
-    if (trial->catalogue->feature_level < LEAT_FEATURE_LEVEL_PACKED)
-        return refuse(trial, LEAT_EVERSION,
-                      "services need feature level %u: an operator must run 'leat node upgrade'",
-                      LEAT_FEATURE_LEVEL_PACKED);
     if (trial->request->label.role != LEAT_LABEL_TOPIC ||
         trial->request->operation == LEAT_TOPIC_CREATE) {
         if (trial->head->row.entry_bytes_max < SERVICE_ENTRY_BYTES)
@@ -428,9 +425,6 @@ static int judge_grant(const struct trial *trial)
     const struct leat_grant_set set =
         leat_grant_set_of(&trial->head->row.access, &trial->request->title);
     bool is_topic = label && label->role == LEAT_LABEL_TOPIC;
-    if (trial->catalogue->feature_level < LEAT_FEATURE_LEVEL_GRANTS)
-        return refuse(trial, LEAT_EVERSION, "this needs feature level %u",
-                      LEAT_FEATURE_LEVEL_GRANTS);
     if (!is_topic && title && title->name[0] != 0)
         return refuse(trial, LEAT_EINVAL, "a group's log takes at most %u grants", LEAT_GRANTS_MAX);
     int rc = is_topic ? find_topic(trial, &label) : LEAT_OK;
@@ -439,17 +433,13 @@ static int judge_grant(const struct trial *trial)
     if (rc == LEAT_OK && !leat_grant_set_is_legal(&set))
         return refuse(trial, LEAT_EINVAL, "a grant is not valid");
     for (uint32_t i = 1; i < set.count && rc == LEAT_OK; i++)
-        rc = catalogue_validate_access(trial->catalogue, &set.parts[i], trial->given->why,
-                                       trial->given->why_bytes);
+        rc = catalogue_validate_access(&set.parts[i], trial->given->why, trial->given->why_bytes);
     return rc;
 }
 
 static int judge_protect(const struct trial *trial, const struct leat_catalogue_row *row)
 {
     unsigned role = trial->catalogue->labels[row - trial->catalogue->rows].role;
-    if (trial->catalogue->feature_level < LEAT_FEATURE_LEVEL_SERVICES)
-        return refuse(trial, LEAT_EVERSION, "this needs feature level %u",
-                      LEAT_FEATURE_LEVEL_SERVICES);
     if (row->log_id == 0 || row->retention_ns != 0 ||
         (role != LEAT_LABEL_PLAIN && role != LEAT_LABEL_SERVICE))
         return refuse(trial, LEAT_EINVAL, "a service needs a plain log without an age limit");
@@ -482,10 +472,7 @@ int topic_judge(const struct topic_judgement *judgement, const struct leat_catal
                                                   .result = asked->row.log_id,
                                                   .row = asked->row,
                                                   .change = *request};
-    if (!catalogue_has_labels(judgement->catalogue))
-        return refuse(&trial, LEAT_EVERSION,
-                      "this needs feature level %u: an operator must run 'leat node upgrade'",
-                      LEAT_FEATURE_LEVEL_TOPICS);
+    LEAT_ASSERT(catalogue_has_labels(judgement->catalogue));
     if (!leat_topic_payload_is_sane(&ret_frame->head, sizeof(ret_frame->head)))
         return refuse(&trial, LEAT_EINVAL, "malformed request");
     catalogue_copy(judgement->scratch, judgement->catalogue);

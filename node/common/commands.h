@@ -74,8 +74,6 @@ struct node_rings {
     int wake_fd; /* a pipe's write end, so that the client cannot make a write block */
     _Atomic uint64_t denied_count; /* appends that the workers refused, until they are audited */
     _Atomic uint32_t denied_log;   /* of the last one */
-    uint32_t pid;
-    _Atomic uint32_t library_level; /* set once, by the control thread; 0: not known yet */
 };
 
 static inline void rings_note_denied(struct node_rings *rings, uint32_t log_id)
@@ -150,7 +148,6 @@ struct node_command {
     uint32_t log_id;
     bool evicts;        /* MIRROR_DELETE: placement.mirror_idle need not have passed */
     bool converts;      /* MIRROR_DELETE: its clients move to another kind of copy */
-    bool needs_flat;    /* LOG: the client cannot read a folded arena */
     bool follows_arena; /* LOG: the client maps a replaced arena's copy by itself */
     bool reads_held;    /* SEGMENT: also one that is trimmed */
     bool was_written;   /* CHANGE, as a result: log 0 has a frame of this request */

@@ -29,17 +29,6 @@ struct keyring;
 struct node_pager;
 struct recovery_order;
 
-/* A client's libleat (base/local/library_level.h). */
-struct node_library {
-    uint32_t level; /* 0: not known, or there is no client */
-    uint32_t pid;
-};
-
-static inline bool node_library_is_older(struct node_library one, struct node_library other)
-{
-    return one.level != 0 && (other.level == 0 || one.level < other.level);
-}
-
 struct node_env {
     const struct leat_config *config;
     uint64_t now_ns;

@@ -19,7 +19,6 @@
 #include "base/layout/grants.h"
 #include "base/layout/trim.h"
 #include "base/text/json.h"
-#include "base/local/library_level.h"
 #include "control_private.h"
 #include "leat/error.h"
 #include "node/audit.h"
@@ -233,7 +232,6 @@ static const char *action_of(const union leat_control_packet *request)
         [LEAT_CONTROL_INDEX] = "log read",
         [LEAT_CONTROL_TAIL] = "log read",
         [LEAT_CONTROL_LOGS] = "log ls",
-        [LEAT_CONTROL_EVENTS] = "log read",
         [LEAT_CONTROL_DAMAGE_ACCEPT] = "damage accept",
         [LEAT_CONTROL_SESSION_CLOSE] = "session close",
         [LEAT_CONTROL_TIER] = "store upload",
@@ -363,8 +361,6 @@ static void add_cluster(cJSON *line, const struct leat_cluster_request *request,
         cJSON_AddTrueToObject(line, "client_node");
     if (request->operation == LEAT_CLUSTER_UPGRADE)
         leat_json_add_integer(line, "feature_level", leat_upgrade_level(request));
-    if (request->operation == LEAT_CLUSTER_UPGRADE && request->count == LEAT_UPGRADE_FORCED)
-        cJSON_AddTrueToObject(line, "forced");
     if (request->operation == LEAT_CLUSTER_DRAIN)
         cJSON_AddBoolToObject(line, "drained", (request->node.flags & LEAT_NODE_DRAINED) != 0);
     if (request->operation == LEAT_CLUSTER_PREFER) {

@@ -133,7 +133,6 @@ static void connection_free(struct node_control *control, struct control_connect
     LEAT_ASSERT(!connection->queued && !connection->attached);
     audit_appends(control, connection);
     segments_supplied(control, connection, LEAT_ECLOSED);
-    events_free(connection->events);
     if (connection->rings)
         rings_free(connection->rings);
     if (connection->client_region >= 0)
@@ -295,7 +294,6 @@ struct loop_wait {
     uint32_t connection[RESERVE_MAX + CONTROL_CONNECTIONS_MAX + 2];
     nfds_t count;
     bool commands_out, holds;
-    bool events; /* somebody may have to be woken */
 };
 
 static void loop_fill(struct node_control *control, struct loop_wait *wait)
@@ -306,14 +304,12 @@ static void loop_fill(struct node_control *control, struct loop_wait *wait)
     wait->polls[1] = (struct pollfd){.fd = accepts ? control->listener : -1, .events = POLLIN};
     wait->count = 2;
     wait->commands_out = wait->holds = false;
-    wait->events = false;
     for (uint32_t i = 0; i < connection_count(control); i++) {
         const struct control_connection *connection = connection_at(control, i);
         /* segments_tick() says when a reply that waits for a segment needs a look */
         wait->holds |= connection->is_held;
         wait->commands_out |= (connection->state == CONTROL_BUSY && !connection->is_held) ||
                               connection->state == CONTROL_LEAVING;
-        wait->events |= connection->events != NULL;
         if (connection->state == CONTROL_FREE || connection->hung_up)
             continue;
         short events = POLLRDHUP | (connection->state == CONTROL_IDLE ? POLLIN : 0);
@@ -335,18 +331,6 @@ static void loop_serve(struct node_control *control, const struct loop_wait *wai
         else if (connection->state != CONTROL_FREE &&
                  (events & (POLLHUP | POLLERR | POLLNVAL | POLLRDHUP)))
             connection_leave(control, connection);
-    }
-}
-
-static void loop_wake(struct node_control *control)
-{
-    if (control->now_ns - control->events_ns < CONTROL_EVENTS_NS)
-        return;
-    control->events_ns = control->now_ns;
-    for (uint32_t i = 0; i < control->connections_high; i++) {
-        struct control_connection *connection = &control->connections[i];
-        if (connection->state != CONTROL_FREE && connection->events && connection->rings)
-            events_look(connection->events, connection->rings);
     }
 }
 
@@ -400,7 +384,6 @@ static struct timespec loop_timeout(const struct node_control *control,
                                     const struct loop_wait *wait)
 {
     uint64_t timeout_ns = wait->commands_out ? LOOK_NS
-                          : wait->events     ? CONTROL_EVENTS_NS
                           : wait->holds      ? SEGMENTS_HOLD_NS
                                              : 1000000000;
     if (control->segments.wait_ns < timeout_ns)
@@ -432,8 +415,6 @@ static void *control_thread(void *context)
         left_look(&control->left, control->now_ns);
         socket_check(control);
         audit_tick(control, control->stopping);
-        if (wait.events)
-            loop_wake(control);
         if (control->stopping && (all_have_left(control) || control->now_ns > stop_ns))
             return NULL;
     }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The control socket's rooms: control.c (the socket, the loop, who comes and goes),
- * control_serve.c (one request, its command, its reply), control_events.c (who is woken).
+ * control_serve.c (one request, its command, its reply).
  *
  * A connection's states, all moves on the control thread:
  *
@@ -37,7 +37,6 @@
 #define CONTROL_STRANGERS_MAX           16u /* connections of all who may not attach, together */
 #define CONTROL_RING_BYTES_PER_UID_MAX  (4ull << 30)   /* default rings for every connection */
 #define CONTROL_IDLE_NS                 10000000000ull /* without rings and without a request */
-#define CONTROL_EVENTS_NS               1000000ull     /* between looks for who is to be woken */
 #define CONTROL_STOP_NS                 5000000000ull  /* for the worker to let go of all rings */
 
 #define CONTROL_LISTENERS_MAX         256u
@@ -92,7 +91,6 @@ struct control_connection {
     struct node_catalogue *catalogue; /* LOGS: being filled */
     struct node_status *status;       /* STATUS: being filled, worker by worker */
     bool status_is_view;              /* it is the cluster view */
-    struct control_events *events;    /* EVENTS: what wakes the client; else NULL */
     bool is_held;                     /* its command is done, and the reply waits for a segment */
     bool is_keeper, awaits_order;     /* SUPPLY */
     struct cached_segment *supplies;  /* its order; NULL: none */
@@ -139,7 +137,6 @@ struct node_control {
     bool stopping;
     bool is_drill; /* SB10: by the key or the file `drill`, at the start */
     uint64_t now_ns;
-    uint64_t events_ns; /* of the last look for who is to be woken */
 
     /* counters, shown in the status */
     uint64_t accepted;
@@ -202,15 +199,6 @@ bool limit_has_place(const struct node_control *control, const struct node_user 
                      bool allowed);
 /* This user gets none until a client leaves. */
 bool limit_is_reached(const struct node_control *control, const struct node_user *user);
-
-/* control_events.c: wakes clients that wait for a descriptor. */
-struct control_events *events_new(void); /* NULL: no memory or descriptor */
-void events_free(struct control_events *events);
-int events_descriptor(const struct control_events *events);
-/* Also when this log moves; the descriptor, of its arena, stays the caller's. */
-int events_watch(struct control_events *events, uint32_t log_id, int descriptor);
-/* At most every CONTROL_EVENTS_NS. */
-void events_look(struct control_events *events, const struct node_rings *rings);
 
 /* control_cut.c: makes the connection BUSY unless it fails; sets the results of a done command. */
 int control_cut_begin(struct node_control *control, struct control_connection *connection);

@@ -157,6 +157,9 @@ bool serve_attach(struct node_control *control, struct control_connection *conne
     if (connection->rings)
         return reply_refusal(control, connection, LEAT_EEXISTS,
                              "this connection is already attached");
+    if (request->position < LEAT_FEATURE_LEVEL_FLOOR) /* FL4 */
+        return reply_refusal(control, connection, LEAT_EVERSION,
+                             "its libleat is older than 0.5: restart or relink this program");
     if (leat_uuid_is_zero(&request->client))
         return reply_refusal(control, connection, LEAT_EINVAL, "the client id is zero");
     if (memory == 0)
@@ -182,7 +185,6 @@ bool serve_attach(struct node_control *control, struct control_connection *conne
         return reply_error(control, connection, rc, "the rings could not be created");
     connection->rings = rings;
     connection->rings->connection = (uint32_t)(connection - control->connections);
-    connection->rings->pid = (uint32_t)connection->pid;
     connection->client_region = descriptors.client_region;
     connection->ring_memory_bytes = memory;
     bool sent = send_rings(control, connection, &descriptors);

@@ -18,8 +18,6 @@
 
 #include "base/assert.h"
 #include "base/local/control_version.h"
-#include "base/layout/grants.h"
-#include "base/local/library_level.h"
 #include "catalogue.h"
 #include "control_private.h"
 #include "leat/error.h"
@@ -112,8 +110,6 @@ static bool push_command(struct node_control *control, struct control_connection
     command->log_id = request->log_id;
     command->node_id = request->node_id;
     command->position = request->position;
-    command->needs_flat =
-        request->kind == LEAT_CONTROL_LOG && request->ring_bytes != LEAT_CONTROL_READS_FOLDED;
     command->follows_arena = request->completion_count == LEAT_CONTROL_FOLLOWS_ARENA;
     command->reads_held = connection->user.operates && request->ring_bytes == LEAT_CONTROL_HELD;
     command->rings = connection->attached || kind == NODE_COMMAND_ATTACH ? connection->rings : NULL;
@@ -202,37 +198,6 @@ static bool serve_logs(struct node_control *control, struct control_connection *
     return pushed;
 }
 
-static bool serve_events(struct node_control *control, struct control_connection *connection,
-                         const struct leat_control_request *request)
-{
-    if (!connection->attached)
-        return reply_refusal(control, connection, LEAT_EINVAL,
-                             "the client must attach before it asks for wake-ups");
-    if (!connection->events)
-        connection->events = events_new();
-    if (!connection->events)
-        return reply_error(control, connection, LEAT_ENOMEM, "");
-    if (request->log_id != 0)
-        return push_command(control, connection, NODE_COMMAND_LOG, request);
-    struct reply reply = {.descriptors = {events_descriptor(connection->events)},
-                          .descriptor_count = 1};
-    return reply_send(control, connection, &reply);
-}
-
-static bool serve_change(struct node_control *control, struct control_connection *connection,
-                         const struct leat_control_request *request)
-{
-    const struct leat_topic_request *topic = &connection->request.of_topic.topic;
-    bool has_more = request->kind == LEAT_CONTROL_TOPIC && topic->operation == LEAT_TOPIC_GRANT;
-    const struct leat_grant_set set =
-        leat_grant_set_of(&request->change.row.access, has_more ? &topic->title : NULL);
-    for (uint32_t i = 0; i < set.count && request->node_id != LEAT_CONTROL_KNOWS_INVOKE; i++) {
-        if (leat_access_has_invoke(&set.parts[i]))
-            return reply_refusal(control, connection, LEAT_EINVAL, "a grant has no right");
-    }
-    return push_command(control, connection, NODE_COMMAND_CHANGE, request);
-}
-
 /* DESCRIBE and MOVED are the nodes' own operations. */
 static bool serve_cluster(struct node_control *control, struct control_connection *connection,
                           const struct leat_control_cluster *request)
@@ -251,7 +216,7 @@ static bool serve_cluster(struct node_control *control, struct control_connectio
         return reply_refusal(control, connection, LEAT_EINVAL,
                              "a drill takes no new node, whose keeper could change the main "
                              "site's object store: end the drill, and make a new one");
-    return serve_change(control, connection, &request->head);
+    return push_command(control, connection, NODE_COMMAND_CHANGE, &request->head);
 }
 
 static bool serve_topic(struct node_control *control, struct control_connection *connection,
@@ -260,7 +225,7 @@ static bool serve_topic(struct node_control *control, struct control_connection 
     if (request->topic.operation == 0 || request->topic.operation > LEAT_TOPIC_OPERATION_LAST ||
         leat_uuid_is_zero(&request->head.change.request) || request->head.change.operation != 0)
         return reply_refusal(control, connection, LEAT_EINVAL, "unknown topic operation");
-    return serve_change(control, connection, &request->head);
+    return push_command(control, connection, NODE_COMMAND_CHANGE, &request->head);
 }
 
 bool serve_order(struct node_control *control, struct control_connection *connection)
@@ -273,8 +238,7 @@ bool serve_order(struct node_control *control, struct control_connection *connec
     return connection->awaits_order || reply_send(control, connection, &reply);
 }
 
-/* The connection ends, and its peer may try again. The error is the one that libraries before
- * release 0.6 get from that end, so they still try until their timeout. */
+/* The connection ends, and its peer may try again. */
 static bool refuse_place(struct node_control *control, struct control_connection *connection)
 {
     _Static_assert(CONTROL_CONNECTIONS_MAX == 256 && CONTROL_CONNECTIONS_KEPT == 16 &&
@@ -324,14 +288,12 @@ static bool serve_checked(struct node_control *control, struct control_connectio
         return push_command(control, connection, NODE_COMMAND_SEGMENT, request);
     case LEAT_CONTROL_INDEX:
         return push_command(control, connection, NODE_COMMAND_INDEX, request);
-    case LEAT_CONTROL_EVENTS:
-        return serve_events(control, connection, request);
     case LEAT_CONTROL_LOGS:
         return serve_logs(control, connection, request);
     case LEAT_CONTROL_TAIL:
         return push_command(control, connection, NODE_COMMAND_TAIL, request);
     case LEAT_CONTROL_CHANGE: /* whose log it may be, the leader judges */
-        return serve_change(control, connection, request);
+        return push_command(control, connection, NODE_COMMAND_CHANGE, request);
     case LEAT_CONTROL_CLUSTER:
         return serve_cluster(control, connection, &connection->request.of_cluster);
     case LEAT_CONTROL_TOPIC:
@@ -404,13 +366,11 @@ bool serve_request(struct node_control *control, struct control_connection *conn
         reply_refusal(control, connection, LEAT_EVERSION, "");
         return false;
     }
-    if (request->kind == 0 || request->kind > LEAT_CONTROL_KIND_LAST)
+    if (request->kind == 0 || request->kind == LEAT_CONTROL_UNUSED ||
+        request->kind > LEAT_CONTROL_KIND_LAST)
         return reply_refusal(control, connection, LEAT_EINVAL, "unknown request kind");
     connection->request = packet.request;
-    bool stays = serve_checked(control, connection, request);
-    if (connection->rings && atomic_load(&connection->rings->library_level) == 0)
-        atomic_store(&connection->rings->library_level, leat_library_level(request));
-    return stays;
+    return serve_checked(control, connection, request);
 }
 
 /* ---- what the worker answered ---- */
@@ -557,11 +517,6 @@ bool serve_done(struct node_control *control, struct control_connection *connect
         return logs_done(control, connection);
     if (command->kind == NODE_COMMAND_ATTACH && command->error == LEAT_OK)
         return ready_done(control, connection);
-    if (connection->kind == LEAT_CONTROL_EVENTS && command->descriptor >= 0) {
-        command->error = events_watch(connection->events, command->log_id, command->descriptor);
-        close(command->descriptor);
-        command->descriptor = -1;
-    }
     struct reply reply = {
         .error = command->error, .position = command->ret_position, .offset = command->ret_offset};
     if (command->descriptor >= 0) {

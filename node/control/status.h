@@ -186,13 +186,10 @@ struct node_status {
         uint64_t serial;
         uint64_t counters[KEYRING_COUNTER_COUNT];
     } encryption;
-    bool is_founding; /* the cluster is about to get its first feature level */
-    struct node_library oldest_library;
     uint32_t peer_count;
     struct {
         uint32_t node_id;
-        struct node_library oldest_library;
-        bool known, refused, heard, is_client;
+        bool known, refused, heard, is_client, is_too_old;
         uint8_t refusal;        /* enum keyring_refusal */
         uint32_t feature_level; /* 0: not known */
         uint32_t worker_count;

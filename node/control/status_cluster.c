@@ -7,7 +7,6 @@
 #include <cjson/cJSON.h>
 #include <stdlib.h>
 
-#include "base/local/library_level.h"
 #include "conflicts.h"
 #include "base/text/json.h"
 #include "base/local/tier_control.h"
@@ -292,14 +291,14 @@ static cJSON *view_node_json(const struct node_status *status, unsigned index,
     bool up = row->node_id == status->node_id;
     uint32_t feature_level = up ? LEAT_FEATURE_LEVEL_MAX : 0;
     uint64_t known_ns = up ? status->uptime_ns : 0;
-    struct node_library oldest = status->oldest_library;
+    bool is_too_old = false;
     for (uint32_t i = 0; i < status->peer_count; i++) {
         if (status->peers[i].node_id != row->node_id)
             continue;
         up = status->peers[i].heard;
         known_ns = status->peers[i].known_ns;
         feature_level = status->peers[i].feature_level;
-        oldest = status->peers[i].oldest_library;
+        is_too_old = status->peers[i].is_too_old;
     }
     cJSON *object = cJSON_CreateObject();
     add(object, "id", row->node_id);
@@ -310,12 +309,7 @@ static cJSON *view_node_json(const struct node_status *status, unsigned index,
     cJSON_AddBoolToObject(object, "up", up);
     add_address(object, status->config, row);
     add(object, "feature_level", feature_level);
-    if (up && oldest.level != 0 &&
-        oldest.level < leat_library_level_needed(LEAT_FEATURE_LEVEL_MAX)) {
-        cJSON *client = cJSON_AddObjectToObject(object, "old_client");
-        add(client, "pid", oldest.pid);
-        add(client, "feature_level", oldest.level);
-    }
+    cJSON_AddBoolToObject(object, "too_old", is_too_old);
     add(object, "serial_min", row->serial_min);
     add(object, "replaces", row->replaces);
     add(object, "replicas", counts->replicas[index]);
@@ -443,7 +437,7 @@ char *status_cluster_json(struct node_status *status)
     cJSON_AddStringToObject(root, "cluster", cluster);
     add(root, "node_id", status->node_id);
     add(root, "feature_level", has_nodes ? catalogue->feature_level : LEAT_FEATURE_LEVEL_FIRST);
-    if (status->is_founding)
+    if (catalogue->feature_level < LEAT_FEATURE_LEVEL_FLOOR)
         cJSON_AddTrueToObject(root, "founding");
     add(root, "last_node_id", catalogue->last_node_id);
     add(root, "last_log_id", catalogue_last_id(catalogue));

@@ -501,8 +501,8 @@ static bool life_start_some(struct node_lifecycle *life)
     left |= life_interim_some(life);
     left |= life_create_some(life);
     left |= life_stand_in_some(life);
-    if (catalogue_has_nodes(&life->catalogue)) /* mirrors fall idle without any event */
-        life->next_ns = earlier(life->next_ns, leat_clock_monotonic_ns() + LIFE_CHECK_NS);
+    /* Mirrors fall idle without any event. */
+    life->next_ns = earlier(life->next_ns, leat_clock_monotonic_ns() + LIFE_CHECK_NS);
     return left;
 }
 

@@ -266,8 +266,7 @@ static bool report_description(struct node_lifecycle *life,
     ret_request->operation = LEAT_CLUSTER_DESCRIBE;
     peers_describe(life->config, env->self, own);
     own->disk = env->node;
-    if (catalogue_has_labels(&life->catalogue) &&
-        leat_storage_logs_max(env->storage) > LEAT_LOGS_FEW)
+    if (leat_storage_logs_max(env->storage) > LEAT_LOGS_FEW)
         own->worker_logs = leat_storage_logs_max(env->storage);
     own->budget_mib = (uint32_t)(env->arena_budget_bytes >> 20);
     if (own->rack[0] == 0) /* it keeps the one that it was added with */
@@ -353,8 +352,15 @@ void life_tell_leader(struct node_lifecycle *life)
         reports_settle(life);
         return; /* the catalogue is taken again first */
     }
-    if (!catalogue_has_nodes(&life->catalogue) || leat_clock_monotonic_ns() < life->report_ns)
+    if (leat_clock_monotonic_ns() < life->report_ns)
         return;
+    if (life->catalogue.feature_level < LEAT_FEATURE_LEVEL_FLOOR) {
+        /* A leader of 0.6.0 raises only when it is asked. The count overrides its old clients. */
+        report_start(life, &(struct leat_cluster_request){.operation = LEAT_CLUSTER_UPGRADE,
+                                                          .version = LEAT_FEATURE_LEVEL_FLOOR,
+                                                          .count = 1});
+        return;
+    }
     if (report_description(life, &request)) {
         report_start(life, &request);
         return;

@@ -7,12 +7,10 @@
 #include "base/assert.h"
 #include "worker.h"
 
-/* A log that some peer leads, by its heartbeats. The peer's release supports this feature level. */
-static bool mirrors_hear_leader(struct node_worker *worker, uint32_t log_id, uint32_t level)
+/* A log that some peer leads, by its heartbeats. */
+static bool mirrors_hear_leader(struct node_worker *worker, uint32_t log_id)
 {
     for (unsigned i = 0; i < worker->peers.count; i++) {
-        if (worker->peers.all[i].feature_level < level)
-            continue;
         const struct node_link *link = peers_link(&worker->peers, i, log_id);
         for (uint32_t at = 0; link->known && link->set_is_held && at < link->set_count; at++) {
             if (link->set[at].log_id == log_id)
@@ -134,9 +132,6 @@ static int parked_verdict(struct node_wait *wait, int reason)
     if (log && log->group.leaves && command->rings &&
         (log->group.users[command->rings->connection / 64] >> command->rings->connection % 64 & 1))
         return LEAT_EAGAIN; /* its connection ends only after this answer */
-    /* A library of an earlier release gets the arena only when it is flat (LG8). */
-    if (log && command->needs_flat && log->arena.header->fold.value != 0)
-        return is_late ? LEAT_EAGAIN : NODE_COMMAND_LATER;
     if (log && !log->group.leaves)
         return is_late || mirror_is_ready(log) ? LEAT_OK : NODE_COMMAND_LATER;
     if (atomic_load_explicit(&parked->refused_log, memory_order_relaxed) == command->log_id)
@@ -149,7 +144,7 @@ static int parked_verdict(struct node_wait *wait, int reason)
         return LEAT_ENOLOG;
     atomic_store_explicit(&parked->is_held_up, disk_holds_up_files(worker), memory_order_relaxed);
     if (!log && atomic_load_explicit(&parked->led_log, memory_order_relaxed) == 0 &&
-        mirrors_hear_leader(worker, command->log_id, LEAT_FEATURE_LEVEL_STAND_INS))
+        mirrors_hear_leader(worker, command->log_id))
         atomic_store_explicit(&parked->led_log, command->log_id, memory_order_relaxed);
     if (is_late && (worker->env.disk.flags & LEAT_FITNESS_DISK_FULL) && !worker->peers.is_client &&
         worker->env.config->placement.mirrors == LEAT_MIRRORS_FULL)
@@ -197,7 +192,7 @@ int mirrors_park(struct node_worker *worker, struct node_command *command)
     if (rc != LEAT_OK)
         return rc;
     if (command->kind == NODE_COMMAND_TAIL && command->position == LEAT_CONTROL_TAIL_ANY)
-        return mirrors_hear_leader(worker, command->log_id, 0) ? LEAT_OK : LEAT_ENOLEADER;
+        return mirrors_hear_leader(worker, command->log_id) ? LEAT_OK : LEAT_ENOLEADER;
     if (command->kind == NODE_COMMAND_AMNESIA_ACCEPT || command->kind == NODE_COMMAND_DAMAGE_ACCEPT)
         return command_explain(command, LEAT_EINVAL, "this node has no replica of log %u",
                                command->log_id);

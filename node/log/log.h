@@ -101,9 +101,6 @@ struct node_send {
     uint32_t read_half;             /* of the last read, which began at its `begin` */
     uint64_t again_pos; /* where the peer ended when it needed it, and how often it did */
     uint32_t again_count;
-    uint32_t head_count; /* how often the bytes at head_pos went, where the peer ends; 0: never */
-    uint64_t head_pos;
-    uint64_t head_ns;
     uint64_t asked_pos;  /* where the peer ended when it was last asked */
     uint32_t asked_mark; /* on the link, behind the question and the bytes before it */
     bool is_asking;      /* those bytes are still leaving */
@@ -483,6 +480,11 @@ int log_part_parse(const struct node_log *log, const struct node_append *append,
                    struct leat_part_view *ret_view);
 /* Has this node heard that the cluster reached the feature level? */
 bool log_has_level(const struct node_log *log, uint32_t level);
+/* FL3: nothing of a client's is written before this node has applied the floor. */
+static inline bool log_serves(const struct node_log *log)
+{
+    return log_has_level(log, LEAT_FEATURE_LEVEL_FLOOR);
+}
 /* `memory` is zeroed. */
 static inline void log_give_parts(struct node_log *log, struct log_parts_memory *memory)
 {

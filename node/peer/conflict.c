@@ -169,7 +169,7 @@ static void conflict_send(struct peer_table *peers, const struct hello_logs *own
     conflict.recovery = recovery_id(peers->env->recovery);
     conflict.expelled = (uint8_t)peers_expulsion(peers);
     peers_header(peers, index, LEAT_WIRE_CONFLICT, &header);
-    header.version = LEAT_WIRE_VERSION_RELAY; /* an older node counts and drops it */
+    header.version = LEAT_WIRE_VERSION_RELAY;
     peers_send_link(peers, index, 0, &header, &conflict, sizeof(conflict), disk,
                     disk ? sizeof(*disk) : 0);
 }

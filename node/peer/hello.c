@@ -63,6 +63,19 @@ static void peers_refuse(struct peer_table *peers, uint32_t node_id, struct node
     link->known = false;
 }
 
+void peers_refuse_release(struct peer_table *peers, struct node_peer *peer, uint64_t incarnation)
+{
+    if (peers->env->number == 0)
+        logger_line(peers->env->out, LEAT_LOG_ERROR,
+                    "node %u is refused: it runs a release before 0.6.0. Stop all nodes, install "
+                    "this release, and start them (docs/operate/upgrades.md)",
+                    peer->node_id);
+    peer->too_old_incarnation = incarnation;
+    for (unsigned other = 0; other < peer->worker_count; other++)
+        peer->links[other].known = false;
+    peers->added |= leat_member_bit(peer->member);
+}
+
 bool peers_genesis_differs(const struct hello_logs *own, const uint32_t genesis_crc[2])
 {
     for (uint32_t id = 0; id < 2; id++) {
@@ -168,6 +181,10 @@ bool peers_judge_hello(struct peer_table *peers, const struct hello_logs *own, u
         peers->env->drops[LEAT_WIRE_DROP_BODY]++;
         return false;
     }
+    if (hello->incarnation == peer->too_old_incarnation) {
+        peers->env->drops[LEAT_WIRE_DROP_VERSION]++;
+        return false;
+    }
     struct node_link *link = &peer->links[other];
     if (!peers_disk_is_known(peers, own, peer->node_id, link, hello))
         return false;
@@ -194,14 +211,13 @@ void peers_greet(struct peer_table *peers, unsigned index, const struct leat_wir
     marks_greet(peers, index, other, hello->mark_held);
     if (link->incarnation != hello->incarnation) {
         memset(&link->taken, 0, sizeof(link->taken));
-        peer->feature_level = peer->wire_version = 0; /* it may run another release now */
-        peer->probes = false;
-        peer->mute_ns = peer->mute_heard_ns = 0;
+        peer->feature_level = 0; /* it may run another release now */
+        peer->too_old_incarnation = 0;
         link->fitness_flags = 0;
         peer->met_ns = peers->env->now_ns;
         monitor_forget(peers, index);
     }
     (void)replay_take(&link->taken, view->header->number);
     transport_reset(peers, index, other);
-    peers->probe_due_ns = 0; /* for the clock, and for the wire version */
+    peers->probe_due_ns = 0; /* for the clock, and for its release */
 }

@@ -10,8 +10,7 @@
 #include "transport.h"
 
 /* A longer payload costs more to copy and checksum than a header of its own does. */
-#define ITEM_PAYLOAD_BYTES_MAX  1536u
-#define ITEMS_SILENT_HEARTBEATS 2u
+#define ITEM_PAYLOAD_BYTES_MAX 1536u
 
 struct logs_head {
     struct leat_wire_header header;
@@ -41,8 +40,7 @@ __attribute__((noinline)) static void items_send(struct peer_table *peers, unsig
     peers->has_items &= ~(1ULL << index);
 }
 
-/* Sends what was collected. False: not even an empty message would hold so many bytes, or the peer
- * is silent, and may be starting an older release. */
+/* Sends what was collected. False: not even an empty message would hold so many bytes. */
 __attribute__((noinline)) static bool items_begin(struct peer_table *peers, unsigned index,
                                                   unsigned worker, uint64_t to_incarnation,
                                                   uint32_t item_bytes)
@@ -50,9 +48,6 @@ __attribute__((noinline)) static bool items_begin(struct peer_table *peers, unsi
     struct node_items *items = &peers->all[index].items;
     if (items->used_bytes > 0)
         items_send(peers, index);
-    if (peers->env->now_ns - peers->all[index].links[worker].heard_ns >
-        ITEMS_SILENT_HEARTBEATS * peers->env->config->heartbeat_ns)
-        return false;
     uint32_t room_bytes = path_datagram_bytes(peers, index) - (uint32_t)sizeof(struct logs_head);
     if (room_bytes > sizeof(items->bytes))
         room_bytes = sizeof(items->bytes);
@@ -78,8 +73,7 @@ bool items_add(struct peer_table *peers, unsigned index, uint32_t log_id, uint32
     struct node_peer *peer = &peers->all[index];
     struct node_items *items = &peer->items;
     uint64_t payload_bytes = message->end_pos - message->begin_pos;
-    if (!leat_wire_item_can_hold(message) || payload_bytes > ITEM_PAYLOAD_BYTES_MAX ||
-        peer->wire_version < LEAT_WIRE_VERSION_RELAY) {
+    if (!leat_wire_item_can_hold(message) || payload_bytes > ITEM_PAYLOAD_BYTES_MAX) {
         items_make_way(peers, index, log_id);
         return false;
     }

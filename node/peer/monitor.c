@@ -25,7 +25,7 @@ void monitor_count_heartbeat(struct peer_table *peers, unsigned index, unsigned 
 {
     struct node_peer *peer = &peers->all[index];
     peer->links[other].heartbeats_sent++;
-    if (peer->via != 0 && peer->wire_version >= LEAT_WIRE_VERSION_FITNESS)
+    if (peer->via != 0)
         monitor_send_short(peers, index, other);
 }
 
@@ -119,7 +119,7 @@ struct leat_estimate monitor_way(const struct peer_table *peers, unsigned from, 
     if (report && !(report->figures.flags & LEAT_FITNESS_INCOMPLETE))
         return report->routes[to].way;
     return (struct leat_estimate){.most_us = LEAT_ESTIMATE_UNKNOWN,
-                                  .is_troubled = peer->wire_version >= LEAT_WIRE_VERSION_FITNESS};
+                                  .is_troubled = peer->feature_level != 0};
 }
 
 struct leat_estimate monitor_told_way(const struct peer_table *peers, unsigned from, unsigned to)
@@ -196,7 +196,7 @@ static void reports_send(struct peer_table *peers, uint64_t trains)
 {
     for (unsigned i = 0; i < peers->count; i++) {
         struct node_peer *peer = &peers->all[i];
-        if (!peer_is_watched(peers, peer) || peer->wire_version < LEAT_WIRE_VERSION_FITNESS)
+        if (!peer_is_watched(peers, peer) || peer->feature_level == 0)
             continue;
         monitor_send_reports(
             peers, i,

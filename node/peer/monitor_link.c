@@ -112,9 +112,6 @@ static void link_take_traffic(struct peer_table *peers, struct node_peer *peer)
     is_troubled = leat_memory_holds(&monitor->detour.loss, limits.now_ns);
     leat_meter_take_traffic(&monitor->detour, is_relayed ? sent : 0, is_relayed ? lost : 0,
                             is_relayed && is_troubled ? lag_us : 0, &limits);
-    /* An older peer does not return this worker's clock. */
-    if (is_direct && peer->wire_version < LEAT_WIRE_VERSION_TIMES && layer->window.rtt.latest_ns)
-        monitor_take_round_trip(peers, peer, layer->window.rtt.latest_ns, 0);
 }
 
 /* ---- judging ---- */
@@ -165,7 +162,7 @@ void monitor_judge_link(struct peer_table *peers, unsigned index)
         report ? leat_estimate_worse(monitor->measured, report->link) : monitor->measured;
     /* FT17. A round trip includes a wait that the other end has timed. If their clocks differ in
      * rate, as while one is slewed, it is too long at one end and too short at the other. */
-    if (report && peer->wire_version >= LEAT_WIRE_VERSION_TIMES) {
+    if (report) {
         monitor->both &= (uint16_t)((inbound & outbound) | ~(unsigned)LEAT_TROUBLE_LATE);
         if (!(monitor->both & LEAT_TROUBLE_AVOID))
             monitor->link.least_us =

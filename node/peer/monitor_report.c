@@ -9,32 +9,22 @@
 
 struct report_payload {
     struct leat_wire_times times;
-    union {
-        struct leat_wire_way ways[LEAT_PORT_PEERS_MAX];
-        struct leat_wire_route routes[LEAT_PORT_PEERS_MAX]; /* alone, for release 0.5.0 */
-    };
+    struct leat_wire_way ways[LEAT_PORT_PEERS_MAX];
 };
 
 /* ---- sending ---- */
 
-static uint8_t troubles_for_wire(unsigned troubles)
-{
-    return (uint8_t)(troubles | (troubles & LEAT_TROUBLE_AVOID ? LEAT_TROUBLE_CONFIRMED : 0u));
-}
-
-/* FT5: the receiver is offered no route that leads through itself. Release 0.5.0 chooses by the
- * cost, in which a trouble outweighs any number of hops. */
+/* FT5: the receiver is offered no route that leads through itself. */
 static struct leat_wire_way way_for(const struct node_peer *peer, unsigned receiver)
 {
     const struct monitor_peer *monitor = &peer->monitor;
     bool is_offered =
         !leat_estimate_is_never(monitor->way) &&
         (peer->via != 0 ? peer->via != receiver + 1 : !(monitor->both & LEAT_TROUBLE_NO_RELAY));
-    unsigned cost = monitor->hops + (monitor->way.is_troubled ? LEAT_RELAY_HOPS_MAX : 0);
     return (struct leat_wire_way){.route = {.node_id = peer->node_id,
-                                            .inbound = troubles_for_wire(monitor->inbound),
-                                            .both = troubles_for_wire(monitor->both),
-                                            .cost = is_offered ? (uint8_t)cost : LEAT_ROUTE_NONE,
+                                            .inbound = (uint8_t)monitor->inbound,
+                                            .both = (uint8_t)monitor->both,
+                                            .cost = is_offered ? monitor->hops : LEAT_ROUTE_NONE,
                                             .hops = monitor->hops},
                                   .least_us = monitor->way.least_us,
                                   .most_us = monitor->told_most_us,
@@ -47,7 +37,6 @@ static struct leat_wire_way way_for(const struct node_peer *peer, unsigned recei
 static uint32_t ways_list(const struct peer_table *peers, unsigned receiver,
                           struct report_payload *payload)
 {
-    bool has_times = peers->all[receiver].wire_version >= LEAT_WIRE_VERSION_TIMES;
     uint32_t count = 0;
     for (unsigned turn = 0; turn < peers->count; turn++) {
         const struct node_peer *peer = &peers->all[(receiver + turn) % peers->count];
@@ -55,13 +44,11 @@ static uint32_t ways_list(const struct peer_table *peers, unsigned receiver,
         if (peer->node_id == 0)
             continue;
         if (monitor->both == 0 && peer->via == 0 &&
-            (!has_times || monitor->told_most_us <= monitor_noise_us(peers)))
+            monitor->told_most_us <= monitor_noise_us(peers))
             payload->times.usual_us =
                 (uint32_t)larger(payload->times.usual_us, monitor->told_most_us);
-        else if (has_times)
-            payload->ways[count++] = way_for(peer, receiver);
         else
-            payload->routes[count++] = way_for(peer, receiver).route;
+            payload->ways[count++] = way_for(peer, receiver);
     }
     return count;
 }
@@ -81,13 +68,11 @@ static struct leat_wire_times times_for(const struct peer_table *peers,
 void monitor_send_reports(struct peer_table *peers, unsigned index, uint32_t train_bytes)
 {
     const struct node_peer *receiver = &peers->all[index];
-    bool has_times = receiver->wire_version >= LEAT_WIRE_VERSION_TIMES;
     struct leat_wire_fitness body = peers->monitor.own;
     struct report_payload payload;
     payload.times = times_for(peers, &receiver->monitor);
     uint32_t count = ways_list(peers, index, &payload);
-    uint32_t head_bytes = has_times ? sizeof(payload.times) : 0;
-    uint32_t entry_bytes = has_times ? sizeof(payload.ways[0]) : sizeof(payload.routes[0]);
+    const uint32_t head_bytes = sizeof(payload.times), entry_bytes = sizeof(payload.ways[0]);
     uint32_t room = (path_datagram_bytes(peers, index) - head_bytes -
                      (uint32_t)(sizeof(struct leat_wire_header) + sizeof(body))) /
                     entry_bytes;
@@ -102,9 +87,8 @@ void monitor_send_reports(struct peer_table *peers, unsigned index, uint32_t tra
         body.heartbeats = link->heartbeats_sent;
         body.train_bytes = other == monitor_worker(peers, receiver) ? train_bytes : 0;
         peers_header(peers, index, LEAT_WIRE_FITNESS, &header);
-        header.version = has_times ? LEAT_WIRE_VERSION_TIMES : LEAT_WIRE_VERSION_FITNESS;
-        peers_send_link(peers, index, other, &header, &body, sizeof(body),
-                        has_times ? (const void *)&payload : payload.routes,
+        header.version = LEAT_WIRE_VERSION_TIMES;
+        peers_send_link(peers, index, other, &header, &body, sizeof(body), &payload,
                         head_bytes + (count < room ? count : room) * entry_bytes);
     }
 }
@@ -125,35 +109,21 @@ static void report_store_way(const struct peer_table *peers, struct monitor_repo
         .is_offered = way->route.cost != LEAT_ROUTE_NONE};
 }
 
-/* Release 0.5.0 says which of its ways are bad, but not how long any takes. */
-static struct leat_wire_way way_of_route(const struct leat_wire_route *route)
-{
-    bool is_troubled = route->cost == LEAT_ROUTE_NONE ? (route->both & LEAT_TROUBLE_AVOID) != 0
-                                                      : route->cost > route->hops;
-    return (struct leat_wire_way){
-        .route = *route, .most_us = LEAT_ESTIMATE_UNKNOWN, .is_troubled = is_troubled};
-}
-
 static struct leat_wire_times report_store(const struct peer_table *peers,
                                            struct monitor_report *report,
                                            const struct leat_wire_view *view)
 {
-    bool has_times = view->header->version >= LEAT_WIRE_VERSION_TIMES;
-    struct leat_wire_times times = {.usual_us = LEAT_ESTIMATE_UNKNOWN};
-    if (has_times)
-        memcpy(&times, view->payload, sizeof(times));
+    struct leat_wire_times times;
+    memcpy(&times, view->payload, sizeof(times));
     report->heard_ns = peers->env->now_ns;
     report->figures = *(const struct leat_wire_fitness *)view->body;
     report->link = (struct leat_estimate){.least_us = times.least_us, .most_us = times.most_us};
     for (unsigned member = 0; member < LEAT_NODES_MAX; member++)
         report->routes[member] = (struct monitor_route){
             .way = {.most_us = times.usual_us}, .hops = 1, .is_offered = true};
-    size_t entry_bytes = has_times ? sizeof(struct leat_wire_way) : sizeof(struct leat_wire_route);
-    for (size_t at = has_times ? sizeof(times) : 0; at < view->payload_bytes; at += entry_bytes) {
-        struct leat_wire_way way = {0};
-        memcpy(&way, view->payload + at, entry_bytes);
-        if (!has_times)
-            way = way_of_route(&way.route);
+    struct leat_wire_way way;
+    for (size_t at = sizeof(times); at < view->payload_bytes; at += sizeof(way)) {
+        memcpy(&way, view->payload + at, sizeof(way));
         report_store_way(peers, report, &way);
     }
     return times;

@@ -15,7 +15,6 @@
 #define PATH_SHORT_NS      10000000000u /* the first time; twice as long if long ones fail again */
 #define PATH_SHORT_NS_MAX  160000000000u
 #define PATH_AGAIN_NS      5000000000u /* so soon after long ones were tried again */
-#define PATH_HEARTBEATS    4u /* a peer not heard for so many is away, not cut off from long ones */
 
 __attribute__((noinline)) static void path_changed(struct peer_table *peers, struct node_peer *peer,
                                                    uint32_t bytes)
@@ -46,15 +45,6 @@ uint32_t path_datagram_bytes(struct peer_table *peers, unsigned index)
     if (peer->via != 0)
         most -= LEAT_RELAY_OVERHEAD_BYTES;
     return peers->sealer ? most - LEAT_SEALED_OVERHEAD_BYTES : most;
-}
-
-void path_stalls(struct peer_table *peers, unsigned index, unsigned other)
-{
-    const struct node_link *link = &peers->all[index].links[other];
-    LEAT_ASSERT(other < LEAT_WORKERS_MAX);
-    if (link->known && !link->no_space &&
-        peers->env->now_ns - link->heard_ns <= PATH_HEARTBEATS * peers->env->config->heartbeat_ns)
-        path_shorten(peers, index);
 }
 
 void path_shorten(struct peer_table *peers, unsigned index)

@@ -86,13 +86,10 @@ void peers_send_link(struct peer_table *peers, unsigned peer, unsigned to_worker
 void peers_send_note(struct peer_table *peers, unsigned peer, const struct leat_wire_note *note)
 {
     struct leat_wire_header header;
-    struct leat_wire_note body = *note;
-    if (peers->all[peer].wire_version < LEAT_WIRE_VERSION_RELAY)
-        body.reach = body.hops = 0;
     peers_header(peers, peer, LEAT_WIRE_NOTE, &header);
-    header.version = body.reach != 0 ? LEAT_WIRE_VERSION_RELAY : LEAT_WIRE_VERSION_NAMES;
-    peers_send_link(peers, peer, peers_worker_of(&peers->all[peer], note->to_log), &header, &body,
-                    sizeof(body), NULL, 0);
+    header.version = note->reach != 0 ? LEAT_WIRE_VERSION_RELAY : LEAT_WIRE_VERSION_NAMES;
+    peers_send_link(peers, peer, peers_worker_of(&peers->all[peer], note->to_log), &header, note,
+                    sizeof(*note), NULL, 0);
 }
 
 __attribute__((always_inline)) inline void peers_flush(struct peer_table *peers)

@@ -41,7 +41,7 @@ struct node_link {
     bool known;             /* hello accepted: identity checked against the pin */
     bool refused;           /* identity wrong: said once */
     bool no_space;          /* its disk is full, as it said last */
-    bool is_reliable;       /* the peer has a link layer (transport.h) */
+    bool is_reliable;       /* the link layer is in use (transport.h) */
     bool is_timed;          /* transport.due_ns covers it */
     uint32_t probe_mark;    /* behind the last padded probe */
     uint32_t questions;     /* of transactions, repeated since the link last had none (TX14) */
@@ -123,18 +123,13 @@ struct node_peer {
     uint64_t short_until_ns; /* short ones go until then, or went */
     uint64_t short_ns;       /* for how long */
     struct node_forwarding forwarding;
-    struct leat_presence presence;      /* its attached clients */
-    bool probes;                        /* it has sent a probe or a reply */
-    uint64_t mute_ns;                   /* until then: for how long it has been heard (probe.c), */
-    uint64_t mute_heard_ns;             /* and when last */
-    uint16_t feature_level;             /* the highest that it supports; 0: not announced */
-    uint16_t founding_level;            /* valid if it `probes` */
-    struct node_library oldest_library; /* of its clients, */
-    uint64_t oldest_asked_ns;           /* in its reply to the probe of this time */
-    uint16_t wire_version;              /* likewise */
-    uint8_t address;                    /* enum peer_address: the one in use, */
-    uint64_t address_ns;                /* and since when */
-    bool unreachable;                   /* the port refused an address of it */
+    struct leat_presence presence; /* its attached clients */
+    uint16_t feature_level;        /* the highest that it supports; 0: it has sent no probe */
+    uint16_t founding_level;       /* likewise, of its founding record */
+    uint64_t too_old_incarnation;  /* its present one, if that is refused for its release */
+    uint8_t address;               /* enum peer_address: the one in use, */
+    uint64_t address_ns;           /* and since when */
+    bool unreachable;              /* the port refused an address of it */
     uint32_t heard_ipv4; /* where its last HELLO as a stranger came from; 0: there was none */
     uint16_t heard_port;
     uint8_t heard_workers;
@@ -196,8 +191,7 @@ struct peer_table {
     struct node_transport transport;
     struct node_monitor monitor;
     uint64_t probe_due_ns;
-    uint32_t founding_level;            /* this node's */
-    struct node_library oldest_library; /* of this node's clients, for the replies to probes */
+    uint32_t founding_level; /* this node's */
     uint64_t probed_ns;
     bool wall_is_off;     /* the wall clock disagrees with cluster time, as logged last */
     uint64_t short_paths; /* how often long datagrams seemed not to arrive (path.c) */
@@ -372,23 +366,16 @@ bool peers_is_unlisted_client(const struct peer_table *peers, uint32_t node_id,
 /* False, and counted: the hello is malformed, replayed, or from a disk that is refused. */
 bool peers_judge_hello(struct peer_table *peers, const struct hello_logs *own, unsigned index,
                        const struct leat_wire_view *view);
+/* FL4: ends the peer's links, until it starts again. */
+void peers_refuse_release(struct peer_table *peers, struct node_peer *peer, uint64_t incarnation);
 /* A valid hello brings a link up, or announces a new incarnation: pins the peer's disk. */
 void peers_greet(struct peer_table *peers, unsigned index, const struct leat_wire_view *view);
 
 /* probe.c */
-/* It has been heard for a while without a probe, so it runs release 0.1.0. */
-bool peers_ignores_probes(const struct node_peer *peer);
 /* Once, before the first probe. floor_ns: the newest timestamp in the worker's logs. */
 void peers_begin_clock(struct peer_table *peers, uint64_t floor_ns);
 /* Updates cluster time and probes the peers. Due at probe_due_ns. */
 void peers_probe(struct peer_table *peers, uint64_t wall_ns);
-/* founding.c: what a cluster at `present_level` still lacks of the level that it was founded for.
- */
-struct founding {
-    uint32_t level;     /* 0: nothing */
-    bool awaits_probes; /* `level` may yet fall */
-};
-struct founding founding_survey(const struct peer_table *peers, uint32_t present_level);
 
 /* NULL for this node, and for one that is no peer. */
 const struct node_peer *peers_other(const struct peer_table *peers, uint32_t node_id);
@@ -409,10 +396,8 @@ void marks_say(const struct peer_table *peers, unsigned peer, unsigned other,
 void marks_hear(struct peer_table *peers, unsigned peer, unsigned other,
                 const struct leat_wire_heartbeat *heartbeat);
 
-/* path.c: the longest datagram for the peer now; bytes for its worker `other` go again and again,
- * and do not arrive. */
+/* path.c: the longest datagram for the peer now, and a shorter one if long ones do not arrive. */
 uint32_t path_datagram_bytes(struct peer_table *peers, unsigned peer);
-void path_stalls(struct peer_table *peers, unsigned peer, unsigned other);
 void path_shorten(struct peer_table *peers, unsigned peer);
 
 #endif

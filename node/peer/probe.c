@@ -10,9 +10,7 @@
 
 #define PROBE_INTERVAL_NS 250000000u
 #define PROBE_EAGER_NS    10000000u /* while cluster time is not set */
-/* A peer that is heard for this long, and sends no probe or reply, ignores probes. */
-#define PROBE_MUTE_NS    750000000u
-#define PROBE_LEVEL_MASK ((1u << LEAT_PROBE_LEVEL_BITS) - 1)
+#define PROBE_LEVEL_MASK  ((1u << LEAT_PROBE_LEVEL_BITS) - 1)
 _Static_assert(LEAT_FEATURE_LEVEL_MAX <= PROBE_LEVEL_MASK, "a probe holds every level");
 _Static_assert(NODE_CLIENTS_MAX == LEAT_WIRE_CLIENTS_MAX, "a probe's reply lists all clients");
 _Static_assert(NODE_CLIENTS_MAX == LEAT_PRESENCE_MAX, "a peer's presence holds all its clients");
@@ -23,7 +21,7 @@ static void probe_send(struct peer_table *peers, unsigned index, unsigned other,
     struct leat_wire_header header;
     probe->to_incarnation = peers->all[index].links[other].incarnation;
     probe->feature_level = LEAT_FEATURE_LEVEL_MAX;
-    probe->levels |= peers->founding_level;
+    probe->levels = peers->founding_level;
     probe->wire_version = LEAT_WIRE_VERSION_MAX;
     peers_header(peers, index, LEAT_WIRE_PROBE, &header);
     peers_send_link(peers, index, other, &header, probe, sizeof(*probe), fingerprints,
@@ -43,8 +41,6 @@ static void probe_answer(struct peer_table *peers, unsigned index, unsigned othe
         .flags =
             LEAT_PROBE_REPLY | (clock->state == LEAT_CLOCK_CONFIRMED ? LEAT_PROBE_CONFIRMED : 0u),
         .client_total = (uint16_t)total,
-        .levels = (peers->oldest_library.pid << LEAT_PROBE_LEVEL_BITS | peers->oldest_library.level)
-                  << LEAT_PROBE_LEVEL_BITS,
     };
     uint32_t room = (path_datagram_bytes(peers, index) -
                      (uint32_t)(sizeof(struct leat_wire_header) + sizeof(reply))) /
@@ -67,14 +63,15 @@ void peers_take_probe(struct peer_table *peers, unsigned index, const struct lea
     }
     if (!peers_take_once(peers, &peer->links[view->header->worker], view->header))
         return;
-    peer->probes = true;
+    if (probe->wire_version < LEAT_WIRE_VERSION_FLOOR) {
+        peers_refuse_release(peers, peer, view->header->from_incarnation);
+        return;
+    }
     peer->feature_level = probe->feature_level;
     peer->founding_level = probe->levels & PROBE_LEVEL_MASK;
-    peer->wire_version = probe->wire_version;
     for (unsigned other = 0; other < peer->worker_count; other++) {
         struct node_link *link = &peer->links[other];
-        link->is_reliable |= probe->wire_version >= LEAT_WIRE_VERSION_LINK && link->known &&
-                             link->incarnation == view->header->from_incarnation;
+        link->is_reliable |= link->known && link->incarnation == view->header->from_incarnation;
     }
     if ((probe->flags & LEAT_PROBE_REPLY) == 0) {
         probe_answer(peers, index, view->header->worker, probe->asked_ns, fingerprints,
@@ -84,11 +81,6 @@ void peers_take_probe(struct peer_table *peers, unsigned index, const struct lea
     if (probe->asked_ns > peers->env->now_ns) {
         peers->env->drops[LEAT_WIRE_DROP_BODY]++;
         return;
-    }
-    if (probe->asked_ns > peer->oldest_asked_ns) {
-        peer->oldest_asked_ns = probe->asked_ns;
-        peer->oldest_library.level = probe->levels >> LEAT_PROBE_LEVEL_BITS & PROBE_LEVEL_MASK;
-        peer->oldest_library.pid = probe->levels >> 2 * LEAT_PROBE_LEVEL_BITS;
     }
     const struct leat_clock_reading reading = {
         .wall_ns = probe->wall_ns,
@@ -116,35 +108,6 @@ static int probe_target(const struct peer_table *peers, const struct node_peer *
     return -1;
 }
 
-bool peers_ignores_probes(const struct node_peer *peer)
-{
-    return !peer->probes && peer->mute_ns >= PROBE_MUTE_NS;
-}
-
-/* Release 0.1.0 ignores probes, and no message tells a peer's release. A pause of either side
- * counts as one interval at most, so that a slow peer is not taken for such a one. */
-static bool probe_is_ignored(struct node_peer *peer, const struct node_link *link)
-{
-    if (peer->probes)
-        return false;
-    if (link->heard_ns > peer->mute_heard_ns) {
-        uint64_t gap_ns = peer->mute_heard_ns != 0 ? link->heard_ns - peer->mute_heard_ns : 0;
-        peer->mute_ns += gap_ns < PROBE_INTERVAL_NS ? gap_ns : PROBE_INTERVAL_NS;
-        peer->mute_heard_ns = link->heard_ns;
-    }
-    return peers_ignores_probes(peer);
-}
-
-/* `linked` counts this node and its linked peers; `mute` those of them that ignore probes. */
-static enum leat_clock_reach probe_reach(const struct peer_table *peers, uint32_t linked,
-                                         uint32_t mute)
-{
-    uint32_t quorum = leat_quorum_size(peers->clock.member_count);
-    if (linked < quorum)
-        return LEAT_CLOCK_ALONE;
-    return linked - mute < quorum ? LEAT_CLOCK_MUTE : LEAT_CLOCK_LINKED;
-}
-
 void peers_begin_clock(struct peer_table *peers, uint64_t floor_ns)
 {
     leat_cluster_clock_init(&peers->clock, peers->cluster_size,
@@ -157,15 +120,9 @@ static double clock_seconds(int64_t ns)
     return (ns < 0 ? -(double)ns : (double)ns) / 1e9;
 }
 
-static void clock_report_guess(struct peer_table *peers, enum leat_clock_reach reach)
+static void clock_report_guess(struct peer_table *peers)
 {
-    if (peers->env->number != 0 || peers->cluster_size == 1 || peers->is_client)
-        return;
-    if (reach == LEAT_CLOCK_MUTE)
-        logger_line(peers->env->out, LEAT_LOG_INFO,
-                    "clock: too few peers answer clock probes, as is normal while they run release "
-                    "0.1.0; timestamps are not checked against a majority until they do");
-    else
+    if (peers->env->number == 0 && peers->cluster_size > 1 && !peers->is_client)
         logger_line(
             peers->env->out, LEAT_LOG_WARNING,
             "clock: no majority of the nodes has reported wall clocks that agree; using the "
@@ -204,7 +161,7 @@ void peers_probe(struct peer_table *peers, uint64_t wall_ns)
 {
     /* a stall of this worker is not the peers' silence */
     uint64_t waited_ns = peers->env->now_ns - peers->probed_ns;
-    uint32_t linked = 1, mute = 0;
+    uint32_t linked = 1;
     for (unsigned i = 0; i < peers->count; i++) {
         struct leat_wire_probe request = {.asked_ns = peers->env->now_ns};
         if (peers->all[i].node_id == 0)
@@ -215,18 +172,17 @@ void peers_probe(struct peer_table *peers, uint64_t wall_ns)
         if (other < 0)
             continue;
         linked += !peers->all[i].is_client;
-        mute += !peers->all[i].is_client &&
-                probe_is_ignored(&peers->all[i], &peers->all[i].links[other]);
         probe_send(peers, i, (unsigned)other, &request, NULL, 0);
     }
     enum leat_clock_state before = peers->clock.state;
-    enum leat_clock_reach reach = probe_reach(peers, linked, mute);
+    enum leat_clock_reach reach =
+        linked < leat_quorum_size(peers->clock.member_count) ? LEAT_CLOCK_ALONE : LEAT_CLOCK_LINKED;
     int64_t step_ns =
         peers->is_client
             ? leat_cluster_clock_adopt(&peers->clock, peers->env->now_ns, wall_ns)
             : leat_cluster_clock_update(&peers->clock, peers->env->now_ns, wall_ns, reach);
     if (before == LEAT_CLOCK_UNSET && peers->clock.state == LEAT_CLOCK_PROVISIONAL)
-        clock_report_guess(peers, reach);
+        clock_report_guess(peers);
     clock_report(peers, step_ns, wall_ns);
     peers->env->clock_is_pending = peers->clock.state == LEAT_CLOCK_UNSET;
     peers->probed_ns = peers->env->now_ns;

@@ -11,7 +11,7 @@
 /* FT6: a node that encrypts relays only over sealed links. */
 bool relay_is_possible(struct peer_table *peers, unsigned index)
 {
-    if (peers->all[index].wire_version < LEAT_WIRE_VERSION_FITNESS)
+    if (peers->all[index].feature_level == 0)
         return false;
     return !peers->sealer ||
            (seal_peer(peers, index)->sends_sealed && seal_peer(peers, index)->hears_sealed);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Connects the link layer (replication/link.h) to the wire. It lies above the sealer and the port.
- * A peer of an older release has no link layer: its messages have no trailer, and only the timers
+ * Until the first probe of a link, messages have no trailer, and only the timers
  * of their senders repair them. Worker's thread. Tests: tests/sim/.
  */
 #ifndef LEAT_NODE_TRANSPORT_H

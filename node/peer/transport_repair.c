@@ -132,13 +132,10 @@ void transport_tick(struct peer_table *peers, bool ends_pass, transport_rebuild 
 
 /* ---- the path ---- */
 
-/* An older release answers no padded probe. */
 void transport_doubt_path(struct peer_table *peers, unsigned peer, unsigned other)
 {
     struct node_link *link = &peers->all[peer].links[other];
     struct link_head head = {0};
-    if (!link->is_reliable && peers->all[peer].wire_version < LEAT_WIRE_VERSION_LINK)
-        path_stalls(peers, peer, other);
     if (!link->is_reliable || peers->all[peer].is_short ||
         !transport_has_passed(link, link->probe_mark))
         return;

@@ -152,8 +152,7 @@ static int admin_judge(struct request_table *requests, const struct admin_asked 
     admin_default_sizes(tail, &payload->row);
     if (asked->topic->operation != 0)
         return topics_judge(requests, &limits, payload, asked->topic, why, why_bytes);
-    if (payload->operation == LEAT_CATALOGUE_CREATE &&
-        (cluster->operation != 0 || catalogue_has_nodes(tail)))
+    if (payload->operation == LEAT_CATALOGUE_CREATE)
         return cluster_judge_create(requests, &limits, payload, cluster->count, ret_frame, why,
                                     why_bytes);
     return catalogue_judge(tail, &limits, requests->env->realtime_ns, payload, why, why_bytes);
@@ -167,8 +166,7 @@ static int admin_drain(struct request_table *requests, const struct leat_catalog
         snprintf(why, why_bytes, "only the node's user or root may force a deletion");
         return LEAT_EPERM;
     }
-    if (asked->reserved == LEAT_CATALOGUE_FORCED ||
-        requests->logs->catalogue->tail->feature_level < LEAT_FEATURE_LEVEL_TRANSACTIONS)
+    if (asked->reserved == LEAT_CATALOGUE_FORCED)
         return LEAT_OK;
     return txn_drain(requests->txns, asked->row.log_id) ? LEAT_OK : LEAT_EAGAIN;
 }
@@ -187,7 +185,7 @@ static int admin_write(struct request_table *requests, const struct admin_asked 
         return LEAT_EAGAIN; /* before its TERM frame is committed it does not know what was done */
     if (!recovery_is_applied(requests->env->recovery, requests->logs->catalogue->tail))
         return LEAT_EAGAIN;
-    if (!cluster_found(requests))
+    if (!raise_to_floor(requests))
         return LEAT_EAGAIN;
     if (catalogue_has_request(log->table->catalogue, log->core.term, &asked->request))
         return LEAT_OK;
@@ -264,7 +262,6 @@ static int admin_ask_leader(struct node_log *log, struct node_command *command)
     if (log->core.role != LEAT_FOLLOWER || log->core.leader == LEAT_CORE_NOBODY)
         return NODE_COMMAND_LATER;
     unsigned index = log->peers->of_member[log->core.leader];
-    const struct node_peer *leader = &log->peers->all[index];
     const struct admin_payload payload = {command->change, command->cluster};
     struct leat_wire_admin body = {.request = command->change.request, .uid = command->uid};
     if (command->topic.operation != 0)
@@ -272,17 +269,12 @@ static int admin_ask_leader(struct node_log *log, struct node_command *command)
     if (command->cluster.operation == 0) {
         peers_send(log, index, LEAT_WIRE_ADMIN, &body, sizeof(body), &payload,
                    sizeof(payload.change));
-    } else if (leader->wire_version >= LEAT_WIRE_VERSION_NAMES) {
+    } else {
         peers_header(log->peers, index, LEAT_WIRE_ADMIN, &header);
         header.version = LEAT_WIRE_VERSION_NAMES;
         header.log_generation = log->generation;
         peers_send_link(log->peers, index, 0, &header, &body, sizeof(body), &payload,
                         sizeof(payload));
-    } else if (peers_ignores_probes(leader)) {
-        return command_explain(
-            command, LEAT_EINVAL,
-            "the leader of log 0 runs a release without membership changes: upgrade all "
-            "nodes first");
     }
     return NODE_COMMAND_LATER;
 }
@@ -308,8 +300,7 @@ static int admin_give_up(struct node_wait *wait, int reason)
             ? "timed out; the topic may still be deleted: check 'leat topic ls'. Each "
               "of its logs needs a leader, disk space and no undecided transaction; "
               "'leat log rm --force' deletes one that lacks them"
-        : command->change.operation == LEAT_CATALOGUE_DELETE &&
-                log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS)
+        : command->change.operation == LEAT_CATALOGUE_DELETE
             ? "timed out; the log may still be deleted: check 'leat log ls'. It needs "
               "a leader, disk space and no undecided transaction; 'leat log rm "
               "--force' does not wait"
@@ -349,7 +340,7 @@ int admin_begin(struct request_table *requests, struct node_command *command)
 {
     if (!requests->admin)
         return LEAT_EWORKER;
-    if (admin_is_upgraded(requests, command)) /* every client asks: it takes no place */
+    if (admin_is_upgraded(requests, command)) /* every client of 0.6.0 asks: it takes no place */
         return LEAT_OK;
     if (!admin_has_descriptors(requests, requests->logs->catalogue->committed, &command->change,
                                command->text, command->text_bytes))

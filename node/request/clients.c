@@ -215,7 +215,6 @@ static void clients_leave_logs(struct client_table *clients, const struct node_r
         if (!log || !(log->group.users[rings->connection / 64] & bit))
             continue;
         log->group.users[rings->connection / 64] &= ~bit;
-        log->pages.older_users[rings->connection / 64] &= ~bit;
         clients_use_log(log, NULL);
     }
 }

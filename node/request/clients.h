@@ -245,8 +245,6 @@ void handover_ended(struct client_table *clients, const struct node_client *gues
                     const struct leat_completion *completion);
 /* Of the clients of all workers; room for NODE_CLIENTS_MAX. Returns how many. */
 uint32_t handover_fingerprints(const struct client_table *clients, uint32_t *fingerprints);
-/* Of the same clients. */
-struct node_library handover_oldest_library(const struct client_table *clients);
 
 /* inbox.c */
 unsigned handover_poll(struct client_table *clients);

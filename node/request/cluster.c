@@ -1,20 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The leader of log 0 writes CLUSTER frames: for requests, which admin.c brings, and for the
- * planner. It raises the feature level of a new cluster, and when a request first needs it.
- * Worker 0's thread. Tests: tests/sim/, tests/system/changes/test_membership.py.
+ * planner. Worker 0's thread.
+ * Tests: tests/sim/, tests/system/changes/test_membership.py.
  */
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/local/library_level.h"
-#include "clients.h"
 #include "requests.h"
 #include "seal.h"
 
 #define PLAN_INTERVAL_NS 250000000u
 #define PLAN_AGAIN_NS    1000000u    /* after a change: the next one may be due */
-#define PLAN_FOUND_NS    5000000u    /* until a new cluster has its feature level */
+#define PLAN_RAISE_NS    5000000u    /* below the floor */
 #define PLAN_SETTLE_NS   2000000000u /* a new leader may have been the one that was cut off */
 #define SCAN_ROWS_AS_ONE 2u          /* of the catalogue, for the cost of visiting a log */
 #define RECOVER_ROWS     LEAT_TABLE_SIZE(32768u, 4u) /* of an order, that one pass searches */
@@ -108,84 +106,31 @@ struct node_health cluster_health(const struct request_table *requests,
     return health_of_nodes(requests, catalogue);
 }
 
-/* ---- raising the feature level ---- */
-
-/* The next frame on the way to level 2: a row for each founder, then the level. */
-static struct leat_cluster_payload raise_step(const struct request_table *requests,
-                                              const struct node_catalogue *catalogue)
+int cluster_append(struct request_table *requests, const struct leat_cluster_payload *payload)
 {
-    const struct leat_identity *identity = leat_storage_identity(requests->env->storage);
-    const struct peer_table *peers = requests->logs->peers;
-    for (uint32_t i = 0; i < identity->member_count; i++) {
-        uint32_t node_id = identity->member_ids[i];
-        struct leat_cluster_payload payload = {.effect = LEAT_EFFECT_NODE, .index = (uint16_t)i};
-        const struct node_peer *peer = peers_other(peers, node_id);
-        const struct leat_uuid *disk =
-            peer ? peers_known_disk(peers, node_id) : &requests->env->node;
-        if (catalogue->nodes[i].node_id == node_id)
-            continue;
-        /* at level 1 a node starts only if its file lists every founder */
-        int listed = leat_config_node_index(requests->env->config, node_id);
-        payload.node = (struct leat_node_row){.node_id = node_id, .state = LEAT_NODE_ACTIVE};
-        if (listed >= 0)
-            peers_describe(requests->env->config, (uint32_t)listed, &payload.node);
-        payload.node.budget_mib =
-            peer ? peer->budget_mib : (uint32_t)(requests->env->arena_budget_bytes >> 20);
-        if (disk && listed >= 0)
-            payload.node.disk = *disk;
-        return payload;
-    }
-    return (struct leat_cluster_payload){.effect = LEAT_EFFECT_LEVEL,
-                                         .result = LEAT_FEATURE_LEVEL_MEMBERSHIP};
+    struct node_log *log = worker_log(requests->logs, 0);
+    worker_wake(log);
+    requests->admin->plan_due_ns = requests->env->now_ns + PLAN_AGAIN_NS;
+    return log_append(log, LEAT_FRAME_CLUSTER, 0, 0, payload, sizeof(*payload));
 }
 
-/* A node that does not know the new frames would stop at the first one. `leaves` is exempt. So is a
- * dead node that an earlier request named, or two dead nodes would each block the other's removal.
- */
-static int raise_check(struct request_table *requests, uint32_t leaves, char *why,
-                       unsigned why_bytes)
-{
-    const struct leat_identity *identity = leat_storage_identity(requests->env->storage);
-    const struct peer_table *peers = requests->logs->peers;
-    for (uint32_t i = 0; i < identity->member_count; i++)
-        requests->admin->given_up |= (uint32_t)(identity->member_ids[i] == leaves) << i;
-    for (uint32_t i = 0; i < identity->member_count; i++) {
-        uint32_t node_id = identity->member_ids[i];
-        const struct node_peer *peer = peers_other(peers, node_id);
-        if (node_id == identity->node_id || node_id == leaves ||
-            (peer && peer->feature_level >= LEAT_FEATURE_LEVEL_MEMBERSHIP))
-            continue;
-        bool is_live = peer && peers_is_live(peers, peer);
-        if (!is_live && leaves != 0 && requests->admin->given_up >> i & 1)
-            continue;
-        if (is_live && !peers_ignores_probes(peer))
-            return LEAT_EAGAIN; /* its first probe is about to arrive */
-        snprintf(
-            why, why_bytes, "this needs feature level %u, and node %" PRIu32 " %s",
-            LEAT_FEATURE_LEVEL_MEMBERSHIP, node_id,
-            is_live ? "runs a release without it: upgrade that node first"
-                    : "is down and has not announced it: start that node, or remove or replace it");
-        return LEAT_EINVAL;
-    }
-    return LEAT_OK;
-}
+/* ---- requests ---- */
 
-/* Every release that can be in a node table reads level 3. An active node must have announced any
- * higher level. A client node that is too old stops instead (CN2). */
+/* FL2: a node that does not know the new frames would stop at the first one, so an active node must
+ * have announced the level. A client node that is too old stops instead (CN2). */
 static int upgrade_check(const struct request_table *requests,
                          const struct node_catalogue *catalogue, uint32_t level, char *why,
                          unsigned why_bytes)
 {
     const struct peer_table *peers = requests->logs->peers;
-    for (unsigned i = 0; i < LEAT_NODES_MAX && level > catalogue->feature_level; i++) {
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
         uint32_t node_id = catalogue->nodes[i].node_id;
         const struct node_peer *peer = node_id ? peers_other(peers, node_id) : NULL;
         bool is_unknown = !peer || peer->feature_level == 0;
         bool is_live = peer && peers_is_live(peers, peer);
         if (node_id == requests->env->config->node_id ||
             leat_node_is_client(&catalogue->nodes[i]) ||
-            (is_unknown ? level == LEAT_FEATURE_LEVEL_TRANSACTIONS ||
-                              catalogue->nodes[i].state != LEAT_NODE_ACTIVE
+            (is_unknown ? catalogue->nodes[i].state != LEAT_NODE_ACTIVE
                         : peer->feature_level >= level))
             continue;
         if (is_unknown && is_live)
@@ -198,63 +143,6 @@ static int upgrade_check(const struct request_table *requests,
     }
     return LEAT_OK;
 }
-
-/* The catalogue that a request is judged by. Below level 2 that is a raised copy, so that a refused
- * request changes nothing. */
-static int cluster_catalogue(struct request_table *requests, uint32_t leaves,
-                             const struct node_catalogue **ret_catalogue, char *why,
-                             unsigned why_bytes)
-{
-    const struct node_catalogue *tail = requests->logs->catalogue->tail;
-    *ret_catalogue = tail;
-    if (catalogue_has_nodes(tail))
-        return LEAT_OK;
-    int rc = raise_check(requests, leaves, why, why_bytes);
-    if (rc != LEAT_OK)
-        return rc;
-    struct node_catalogue *raised = &requests->admin->raised;
-    catalogue_copy(raised, tail);
-    while (rc == LEAT_OK && !catalogue_has_nodes(raised)) {
-        struct leat_cluster_payload payload = raise_step(requests, raised);
-        rc = catalogue_apply_cluster(raised, &payload);
-    }
-    *ret_catalogue = raised;
-    return rc;
-}
-
-int cluster_append(struct request_table *requests, const struct leat_cluster_payload *payload)
-{
-    struct node_log *log = worker_log(requests->logs, 0);
-    const struct node_catalogue *tail = requests->logs->catalogue->tail;
-    int rc = LEAT_OK;
-    worker_wake(log);
-    while (rc == LEAT_OK && !catalogue_has_nodes(tail)) {
-        struct leat_cluster_payload step = raise_step(requests, tail);
-        rc = log_append(log, LEAT_FRAME_CLUSTER, 0, 0, &step, sizeof(step));
-    }
-    if (rc == LEAT_OK)
-        rc = log_append(log, LEAT_FRAME_CLUSTER, 0, 0, payload, sizeof(*payload));
-    requests->admin->plan_due_ns = requests->env->now_ns + PLAN_AGAIN_NS;
-    return rc;
-}
-
-bool cluster_found(struct request_table *requests)
-{
-    const struct node_catalogue *tail = requests->logs->catalogue->tail;
-    requests->logs->peers->oldest_library = handover_oldest_library(requests->clients);
-    struct founding founding = founding_survey(requests->logs->peers, tail->feature_level);
-    if (founding.level == 0 || founding.awaits_probes)
-        return founding.level == 0;
-    const struct leat_cluster_payload payload = {
-        .effect = LEAT_EFFECT_LEVEL, .result = founding.level, .request = requests->env->instance};
-    if (cluster_append(requests, &payload) != LEAT_OK)
-        return false;
-    logger_line(requests->env->out, LEAT_LOG_INFO, "the new cluster has feature level %" PRIu32,
-                founding.level);
-    return true;
-}
-
-/* ---- requests ---- */
 
 static void cluster_audit(const struct request_table *requests,
                           const struct leat_cluster_request *request, uint32_t result)
@@ -297,25 +185,18 @@ int cluster_write(struct request_table *requests, const struct leat_uuid *id,
                   const struct leat_cluster_request *request, uint32_t uid, char *why,
                   unsigned why_bytes)
 {
-    const struct node_catalogue *catalogue;
+    const struct node_catalogue *catalogue = requests->logs->catalogue->tail;
     struct leat_cluster_payload payload;
-    uint32_t leaves = request->operation == LEAT_CLUSTER_REMOVE   ? request->node.node_id
-                      : request->operation == LEAT_CLUSTER_ADD    ? request->node.replaces
-                      : request->operation == LEAT_CLUSTER_REVOKE ? request->node.node_id
-                                                                  : 0;
     bool upgrades = request->operation == LEAT_CLUSTER_UPGRADE;
-    if (upgrades && requests->logs->catalogue->tail->feature_level >= leat_upgrade_level(request))
+    if (upgrades && catalogue->feature_level >= leat_upgrade_level(request))
         return LEAT_EAGAIN; /* the asker's node will apply the level, and then answer itself */
     if (uid != NODE_ADMIN_OPERATOR) {
         snprintf(why, why_bytes, "only the node's user or root may do this");
         return LEAT_EPERM;
     }
-    int rc = cluster_catalogue(requests, leaves, &catalogue, why, why_bytes);
-    if (rc == LEAT_OK && upgrades)
-        rc = upgrade_check(requests, catalogue, leat_upgrade_level(request), why, why_bytes);
-    if (rc == LEAT_OK && upgrades && request->count != LEAT_UPGRADE_FORCED)
-        rc = libraries_check(requests, catalogue->feature_level, leat_upgrade_level(request), why,
-                             why_bytes);
+    int rc = upgrades
+                 ? upgrade_check(requests, catalogue, leat_upgrade_level(request), why, why_bytes)
+                 : LEAT_OK;
     if (rc != LEAT_OK)
         return rc;
     struct node_health health = cluster_health(requests, catalogue);
@@ -332,19 +213,10 @@ int cluster_judge_create(struct request_table *requests, const struct node_catal
                          struct leat_catalogue_payload *create, uint32_t factor,
                          struct leat_cluster_payload *ret_payload, char *why, unsigned why_bytes)
 {
-    const struct node_catalogue *catalogue;
-    if (!limits->unlimited && !catalogue_has_nodes(requests->logs->catalogue->tail)) {
-        snprintf(why, why_bytes,
-                 "--replicas needs feature level %u: ask an operator to run 'leat node upgrade'",
-                 LEAT_FEATURE_LEVEL_MEMBERSHIP);
-        return LEAT_EPERM;
-    }
-    int rc = cluster_catalogue(requests, 0, &catalogue, why, why_bytes);
-    if (rc != LEAT_OK)
-        return rc;
+    const struct node_catalogue *catalogue = requests->logs->catalogue->tail;
     struct node_health health = cluster_health(requests, catalogue);
-    rc = changes_judge_create(catalogue, &health, limits, requests->env->realtime_ns, create,
-                              factor, ret_payload, why, why_bytes);
+    int rc = changes_judge_create(catalogue, &health, limits, requests->env->realtime_ns, create,
+                                  factor, ret_payload, why, why_bytes);
     ret_payload->request = create->request;
     return rc;
 }
@@ -380,7 +252,6 @@ static void plan_report(const struct request_table *requests,
  * a thousand logs are spread over passes. */
 static void cluster_recover(struct request_table *requests)
 {
-    struct node_log *log = worker_log(requests->logs, 0);
     const struct node_catalogue *tail = requests->logs->catalogue->tail;
     const struct recovery_order *order = requests->env->recovery;
     struct leat_cluster_payload payload;
@@ -389,11 +260,9 @@ static void cluster_recover(struct request_table *requests)
         payload = raise_step(requests, tail);
     else if (!recovery_next(order, tail, &payload))
         return;
-    worker_wake(log);
-    while (log_append(log, LEAT_FRAME_CLUSTER, 0, 0, &payload, sizeof(payload)) == LEAT_OK &&
-           left > 0 && recovery_next(order, tail, &payload))
+    while (cluster_append(requests, &payload) == LEAT_OK && left > 0 &&
+           recovery_next(order, tail, &payload))
         left--;
-    requests->admin->plan_due_ns = requests->env->now_ns + PLAN_AGAIN_NS;
 }
 
 /* Sets the time of the next plan. False: this node has nothing to plan now. */
@@ -402,11 +271,8 @@ static bool plan_is_wanted(struct request_table *requests)
     struct node_admin *admin = requests->admin;
     struct node_log *log = worker_log(requests->logs, 0);
     const struct node_catalogue *tail = requests->logs->catalogue->tail;
-    admin->is_founding =
-        founding_survey(requests->logs->peers, requests->logs->catalogue->committed->feature_level)
-            .level != 0;
     admin->plan_due_ns =
-        requests->env->now_ns + (admin->is_founding ? PLAN_FOUND_NS : PLAN_INTERVAL_NS);
+        requests->env->now_ns + (log_serves(log) ? PLAN_INTERVAL_NS : PLAN_RAISE_NS);
     cluster_note_disks(requests);
     if (!log_rules(log) || admin->led_term != log->core.term) {
         admin->led_since_ns = requests->env->now_ns;
@@ -418,7 +284,7 @@ static bool plan_is_wanted(struct request_table *requests)
         cluster_recover(requests);
         return false;
     }
-    return cluster_found(requests) && catalogue_has_nodes(tail);
+    return raise_to_floor(requests);
 }
 
 static void plan_whole(struct request_table *requests)

@@ -197,8 +197,7 @@ static uint32_t forward_room(const struct node_log *log, unsigned peer)
 uint32_t forward_pack_bytes(const struct node_log *log)
 {
     unsigned peer = log->peers->of_member[log->core.leader];
-    bool reads_packs = log->peers->all[peer].wire_version >= LEAT_WIRE_VERSION_RELAY;
-    uint32_t room = reads_packs ? forward_room(log, peer) : 0;
+    uint32_t room = forward_room(log, peer);
     return room < LEAT_RECORDS_BYTES_MAX ? room : LEAT_RECORDS_BYTES_MAX;
 }
 

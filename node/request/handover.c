@@ -95,22 +95,3 @@ uint32_t handover_fingerprints(const struct client_table *clients, uint32_t *fin
     }
     return count;
 }
-
-static void library_note(struct node_library *oldest, const struct node_rings *rings)
-{
-    struct node_library library = {atomic_load(&rings->library_level), rings->pid};
-    if (node_library_is_older(library, *oldest))
-        *oldest = library;
-}
-
-struct node_library handover_oldest_library(const struct client_table *clients)
-{
-    struct node_library oldest = {0};
-    for (uint32_t i = 0; i < clients->announced_count; i++)
-        library_note(&oldest, clients->announced[i]);
-    for (uint32_t i = 0; i < clients->high; i++) {
-        if (clients->all[i].rings && clients->all[i].home == clients->env->number)
-            library_note(&oldest, clients->all[i].rings);
-    }
-    return oldest;
-}

@@ -53,15 +53,11 @@ struct node_admin {
     uint64_t plan_due_ns;
     uint64_t led_since_ns; /* log 0, in this term */
     uint32_t led_term;
-    bool is_founding;   /* the cluster is about to get its first feature level */
-    uint64_t census_ns; /* since when the peers are asked for their clients; 0: they are not */
-    uint64_t census_judged_ns;
-    uint32_t given_up; /* founders, by index, that a request has removed or replaced */
     uint64_t steady_since_ns[LEAT_NODES_MAX]; /* by row: heard, with a sound disk; 0: it is not */
     uint64_t stuck_since_ns[LEAT_NODES_MAX];  /* likewise: heard, with a stuck disk */
     struct node_space space;                  /* scratch */
-    struct node_catalogue raised; /* scratch: the tail at feature level 2, or with a topic's logs */
-    struct topic_frame topic_frame; /* scratch */
+    struct node_catalogue raised;             /* scratch: the tail with a topic's logs */
+    struct topic_frame topic_frame;           /* scratch */
     struct node_topic_drain drains[NODE_TOPIC_DRAINS];
     uint32_t drain_next;
     struct node_scan scan;
@@ -101,16 +97,15 @@ int cluster_judge_create(struct request_table *requests, const struct node_catal
                          struct leat_cluster_payload *ret_payload, char *why, unsigned why_bytes);
 struct node_health cluster_health(const struct request_table *requests,
                                   const struct node_catalogue *catalogue);
-/* Raises the feature level first, if necessary. */
 int cluster_append(struct request_table *requests, const struct leat_cluster_payload *payload);
-/* Gives a new cluster its feature level. False: other changes must wait for that. */
-bool cluster_found(struct request_table *requests);
 /* Due at plan_due_ns, on any node's worker 0. It is a kind of housekeeping (chores.c). */
 void cluster_plan(struct request_table *requests);
 
-/* libraries.c; at the leader of log 0. LEAT_EINUSE: a client could not read `level`. */
-int libraries_check(struct request_table *requests, uint32_t present_level, uint32_t level,
-                    char *why, unsigned why_bytes);
+/* raise.c; at the leader of log 0. False: the tail is below the floor, and changes must wait. */
+bool raise_to_floor(struct request_table *requests);
+/* The next frame on the way to a node table: a row for each founder, then level 2. */
+struct leat_cluster_payload raise_step(const struct request_table *requests,
+                                       const struct node_catalogue *catalogue);
 
 /* topics.c; at the leader of log 0. topics_append() writes what topics_judge() has just accepted.
  */

@@ -152,7 +152,7 @@ int txn_prepare(struct txn_table *txns, struct node_log *log, uint32_t session,
     int rc = log_part_parse(log, append, &view);
     if (rc != LEAT_OK)
         return rc;
-    if (!log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS) || !part_names_known_logs(log, &view))
+    if (!log_serves(log) || !part_names_known_logs(log, &view))
         return LEAT_EAGAIN; /* this node's catalogue is behind */
     (void)votes_of(log);    /* before there is a new row */
     *head = (struct leat_part_head){

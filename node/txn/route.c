@@ -43,10 +43,9 @@ static int leader_peer(struct peer_table *peers, uint32_t log_id)
     return best;
 }
 
-static bool may_relay(const struct peer_table *peers, unsigned peer, const struct node_link *link)
+static bool may_relay(const struct peer_table *peers, const struct node_link *link)
 {
-    return peers->all[peer].wire_version >= LEAT_WIRE_VERSION_RELAY && link->known &&
-           peers->env->now_ns - link->heard_ns < peers->env->config->election_max_ns;
+    return link->known && peers->env->now_ns - link->heard_ns < peers->env->config->election_max_ns;
 }
 
 /* Any peer but the leader's. The walk returns to `from_peer` only from a dead end. -1: none. */
@@ -57,7 +56,7 @@ static int relay_peer(struct txn_table *txns, uint32_t log_id, int leader, int f
     unsigned count = 0;
     for (unsigned i = 0; i < peers->count; i++) {
         if ((int)i != leader && (int)i != from_peer &&
-            may_relay(peers, i, peers_link(peers, i, log_id)))
+            may_relay(peers, peers_link(peers, i, log_id)))
             candidates[count++] = (uint8_t)i;
     }
     if (count == 0)

@@ -267,8 +267,7 @@ static bool seal_verdict(struct node_log *log, const struct leat_decide_payload 
            log_append(log, LEAT_FRAME_DECIDE, 0, 0, decide, sizeof(*decide)) == LEAT_OK;
 }
 
-/* TX3. Only a question is sure to carry the position of its part. Release 0.2.0 sends 0 in an
- * answer, which lies below every floor. */
+/* TX3. Only a question is sure to carry the position of its part. */
 static bool note_is_barred(const struct leat_parts *parts, const struct leat_wire_note *note)
 {
     uint64_t began_pos = note->flags & LEAT_NOTE_ASKS ? note->began_pos : LEAT_NOTE_NO_POSITION;
@@ -331,7 +330,7 @@ static void take_with_row(struct txn_table *txns, struct node_log *log,
 static void take_close(struct txn_table *txns, struct node_log *log,
                        const struct leat_wire_note *note)
 {
-    if (!log->tail.parts->is_closed && log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS))
+    if (!log->tail.parts->is_closed && log_serves(log))
         (void)seal_verdict(log, &(struct leat_decide_payload){.verdict = LEAT_VERDICT_CLOSE});
     if (log->committed.parts->is_closed && log->committed.parts->count == 0)
         note_answer(txns, note, (struct leat_wire_note){.kind = LEAT_NOTE_DRAINED});

@@ -56,6 +56,7 @@ static struct leat_control_request request_of(unsigned kind)
         .kind = (uint16_t)kind,
         .log_id = 1,
         .client = {{1, 2, 3}},
+        .position = kind == LEAT_CONTROL_ATTACH ? LEAT_FEATURE_LEVEL_MAX : 0,
         .ring_bytes = LEAT_RING_BYTES_MIN,
         .completion_count = 64,
     };

@@ -138,27 +138,6 @@ static void test_close_reports_what_is_left(void **state)
     assert_int_equal(failures[2].sequence, 0);
 }
 
-static int append_if(struct leat_client *client, uint64_t offset)
-{
-    struct leat_result result;
-    return leat_append_if(client, 1, offset, "x", 1, LEAT_ACK_DURABLE, 30 * SECOND, &result);
-}
-
-/* The fake node knows no chains, like one of release 0.3. */
-static void test_a_chain_waits_for_an_older_node(void **state)
-{
-    struct fake_node *node = *state;
-    struct leat_client *client = publisher(node);
-    assert_int_equal(append_if(client, 1 | LEAT_CHAINED), LEAT_ECONDITION);
-    for (uint64_t at = 0; at < 2; at++) {
-        assert_int_equal(
-            leat_append_at(client, 1, at, "x", 1, LEAT_ACK_DURABLE, 30 * SECOND, 0, NULL), LEAT_OK);
-        assert_int_equal(append_if(client, (at + 1) | LEAT_CHAINED),
-                         at == 0 ? LEAT_ECONDITION : LEAT_OK);
-    }
-    leat_detach(client);
-}
-
 static void test_a_failed_attach_is_explained(void **state)
 {
     struct fake_node *node = *state;
@@ -184,7 +163,6 @@ int main(void)
         WITH_NODE(test_a_child_does_not_keep_the_descriptor_readable),
         WITH_NODE(test_close_delivers_across_a_restart),
         WITH_NODE(test_close_reports_what_is_left),
-        WITH_NODE(test_a_chain_waits_for_an_older_node),
         WITH_NODE(test_a_failed_attach_is_explained),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -24,7 +24,6 @@ static struct leat_client *attach(struct fake_node *node, uint64_t linger_ns, ui
                                          .in_flight_max = window,
                                          .linger_ns = linger_ns};
     assert_int_equal(leat_attach(&options, &client), LEAT_OK);
-    client->level_attach_count = client->attach_count; /* the fake node has no feature levels */
     for (uint32_t log = 1; log <= 2; log++)
         assert_int_equal(leat_log_info(client, log, &info), LEAT_OK);
     return client;
@@ -175,7 +174,6 @@ static void test_held_messages_survive_a_restart(void **state)
     scatter(client, 6);
     fake_node_come_up(node);
     WAIT_UNTIL(leat_poll(client, NULL, 0) == 0 && leat_in_flight(client) == 0);
-    client->level_attach_count = client->attach_count;
     scatter(client, 6);
     finish(node, client, 18);
 }

@@ -74,7 +74,6 @@ static void a_commit_that_attaches_opens_its_logs(void **state)
 {
     struct fake_node *node = *state;
     struct leat_client *client = fake_attach(node, 0, 0);
-    client->level_attach_count = client->attach_count; /* the fake has no feature level */
     assert_int_equal(leat_txn_begin(client), LEAT_OK);
     assert_int_equal(leat_txn_add(client, 1, "a", 1), LEAT_OK);
     assert_int_equal(leat_txn_add(client, 2, "b", 1), LEAT_OK);

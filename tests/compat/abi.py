@@ -81,7 +81,7 @@ def messages(proto, folder):
 def constants(names_from, include, folder, *more_includes):
     """The values that the headers in `include` give to the constants, struct sizes and fields of those in
     `names_from`. abidiff sees neither macros nor enums that no function's type mentions."""
-    headers = sorted(names_from.glob("leat/*.h"))
+    headers = sorted(path for path in names_from.glob("leat/*.h") if path.name != "names.h")  # see the changelog
     text = "".join(path.read_text(encoding="utf-8") for path in headers)
     text = re.sub(r"/\*.*?\*/", "", text, flags=re.S)
     names = set(re.findall(r"\bLEAT_[A-Z0-9_]+\b", text))

@@ -151,8 +151,8 @@ LINES = [
     "leat restore $DIR/clicks --topic clicks --json", "leat backup $DIR/shop --database shop --json",
     "leat restore $DIR/clicks --database shop --json", "leat verify --transactions --json",
     "leat topic create quotes --partitions 1 --segment 1MiB --compact --compact-within 1d --json",
-    "leat node upgrade --level 6 --json", "leat node add 10.77.0.11:7400 --client --id 11 --json",
-    "leat node upgrade --force --json", "leat top --interval 0.1 --json",
+    "leat node add 10.77.0.11:7400 --client --id 11 --json",
+    "leat node upgrade --json", "leat top --interval 0.1 --json",
     "leat node cancel 11", "leat doctor --link 99 --seconds 0.1 --timeout 30 --config $CONFIG --json",
     "leat cert init --config $CONFIG --dir $DIR/certs --json",
     "leat cert issue 1 2 --dir $DIR/certs --ca $DIR/certs/ca.crt --ca-key $DIR/certs/ca.key --serial 7"
@@ -173,12 +173,12 @@ LINES = [
     "leat cluster add --client --dir $DIR/local --timeout 60 --json", "leat cluster kill 1 --dir $DIR/local --json",
     "leat cluster down --dir $DIR/local --purge --json", "leat lock --help",
     "leat cluster up --dir $DIR/later --no-start --net udp --replicated --encrypt --sql --sql-port 13306 --kv"
-    " --kv-port 16379 --kafka --kafka-port 19092 --feature-level 6 --json",
+    " --kv-port 16379 --kafka --kafka-port 19092 --json",
     "leat cluster down --dir $DIR/later --purge",
     STOP,
     "leat health --strict --json",  # on running nodes, its exit code would depend on the host's load
     "leat status --json", "leat format --config $CONFIG --json",
-    "leat format --config $CONFIG.new --feature-level 5 --json",
+    "leat format --config $CONFIG.new --json",
     "leat inspect $DATA --identity --logs --votes --journal --segments --frames --json", "leat inspect $DATA",
     "leat verify $DATA --json", "leat verify --log default --begin 0 --end 64 --digest --json $DATA $PEER",
     "leat verify $DATA/missing --json", "leat format --config $CONFIG.new --join nonsense --json",

@@ -41,7 +41,7 @@ def leat(node, *words, code=0, data=b""):
 
 def raised(node):
     """Waits until a stored cluster has the feature level that programs need."""
-    wait_for(lambda: run("--socket", node.socket, "node", "upgrade").returncode == 0, "the raise", every=0.1)
+    wait_for(node.is_founded, "the raise")
     return node
 
 

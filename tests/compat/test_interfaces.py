@@ -2,6 +2,7 @@
 """The previous release's programs and command lines still work, and so do each release's configuration files."""
 import json
 import os
+import re
 import subprocess
 import sys
 from functools import partial
@@ -15,8 +16,11 @@ from members import settings
 
 ONE = {"count": 1, **commands.SETTINGS}
 # The changelog's upgrade steps, applied to a release's lines.
-UPGRADED = {line: f"{line} {option}" for line, option in (
-    ("leat cluster remove 3 --dir $DIR/local --timeout 60 --json", "--fewer-replicas"),)}
+DROPPED = r" --feature-level \d|(?<=node upgrade) (--force|--level 6)"
+
+
+def upgraded_line(line):
+    return re.sub(DROPPED, "", line) + (" --fewer-replicas" if line.startswith("leat cluster remove 3 ") else "")
 
 
 def program_runs(cluster):
@@ -28,7 +32,7 @@ def program_runs(cluster):
 def commands_work(cluster):
     recorded = json.loads((PREVIOUS / "commands.json").read_text(encoding="utf-8"))
     recorded = [row for row in recorded if " former " not in row[0]]  # a service of format 1 cannot be created
-    lines = tuple(UPGRADED.get(line, line) for line, _ in recorded)
+    lines = tuple(upgraded_line(line) for line, _ in recorded)
     shown = list(commands.run(cluster, lines, os.path.join(BUILD, "tests/compat/tally-previous")))
     wrong = [f"{line[:100]}: no longer {sorted(set(expected) - found)}"
              for (line, found), (_, expected) in zip(shown, recorded) if not found.issuperset(expected)]

@@ -126,7 +126,7 @@ static const struct field leat_session_row_fields[] = {
 };
 
 static const struct field leat_founding_record_fields[] = {
-    F(leat_founding_record, feature_level, "at which the cluster should start"),
+    F(leat_founding_record, feature_level, "the newest of the release that has formatted the node"),
     F(leat_founding_record, crc, "of `feature_level`, seeded with the identity's `crc`"),
 };
 
@@ -318,7 +318,7 @@ static const struct field leat_trace_event_fields[] = {
 static const struct field leat_ring_client_fields[] = {
     F(leat_ring_client, tail, "release by client; acquire by node"),
     F(leat_ring_client, completion_head, "completions taken; release by client"),
-    F(leat_ring_client, armed, "EVENTS: asks to be woken; release by client"),
+    F(leat_ring_client, unused, ""),
     F(leat_ring_client, sleeps, "doorbells: the client's ticket"),
     F(leat_ring_client, follows,
       "doorbells: a bit for each log id modulo 64 that wakes the client"),
@@ -338,7 +338,7 @@ static const struct field leat_ring_node_fields[] = {
     F(leat_ring_node, completion_tail, "release by node; acquire by client"),
     F(leat_ring_node, closed,
       "a negative enum leat_error once the node has disconnected the client"),
-    F(leat_ring_node, signaled, "`armed` as it was when the client was woken last"),
+    F(leat_ring_node, unused, ""),
     F(leat_ring_node, lineage.node, "uuid of the node's data directory"),
     F(leat_ring_node, lineage.incarnation, "the running one; 0: the node publishes no lineage"),
     F(leat_ring_node, lineage.worker_count, "worker count"),

@@ -132,7 +132,7 @@
     N(LEAT_CONTROL_INDEX)                                                                          \
     N(LEAT_CONTROL_TAIL)                                                                           \
     N(LEAT_CONTROL_LOGS)                                                                           \
-    N(LEAT_CONTROL_EVENTS)                                                                         \
+    N(LEAT_CONTROL_UNUSED)                                                                         \
     N(LEAT_CONTROL_DAMAGE_ACCEPT)                                                                  \
     N(LEAT_CONTROL_SESSION_CLOSE)                                                                  \
     N(LEAT_CONTROL_CLUSTER)                                                                        \

@@ -311,7 +311,7 @@ static struct client_table *clients_of(const struct node_log *log)
 static void step_word(struct fuzz_input *input)
 {
     struct leat_ring_client *shared = (void *)world->writable;
-    struct leat_ring_word *words[] = {&shared->tail, &shared->completion_head, &shared->armed};
+    struct leat_ring_word *words[] = {&shared->tail, &shared->completion_head, &shared->sleeps};
     uint8_t which = fuzz_u8(input);
     uint64_t value = fuzz_u64(input);
     if (which & 0x80) /* near what it was */

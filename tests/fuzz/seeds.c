@@ -527,21 +527,22 @@ void seeds_ring_bounds(void)
 
 static void put_request(unsigned kind)
 {
-    struct leat_control_request request = {.magic = LEAT_CONTROL_MAGIC,
-                                           .version = LEAT_CONTROL_VERSION,
-                                           .kind = (uint16_t)kind,
-                                           .log_id = 1,
-                                           .client = {{1, 2, 3}},
-                                           .ring_bytes = LEAT_RING_BYTES_MIN,
-                                           .completion_count = LEAT_RING_COMPLETIONS_MIN};
+    struct leat_control_request request = {
+        .magic = LEAT_CONTROL_MAGIC,
+        .version = LEAT_CONTROL_VERSION,
+        .kind = (uint16_t)kind,
+        .log_id = 1,
+        .client = {{1, 2, 3}},
+        .position = kind == LEAT_CONTROL_ATTACH ? LEAT_FEATURE_LEVEL_MAX : 0,
+        .ring_bytes = LEAT_RING_BYTES_MIN,
+        .completion_count = LEAT_RING_COMPLETIONS_MIN};
     seed_u16(sizeof(request));
     seed_put(&request, sizeof(request));
 }
 
 void seeds_control(void)
 {
-    static const unsigned attached[] = {LEAT_CONTROL_ATTACH, LEAT_CONTROL_READY,
-                                        LEAT_CONTROL_EVENTS};
+    static const unsigned attached[] = {LEAT_CONTROL_ATTACH, LEAT_CONTROL_READY};
     for (unsigned i = 0; i < sizeof(attached) / sizeof(attached[0]); i++)
         put_request(attached[i]);
     seed_end("control", "attached");

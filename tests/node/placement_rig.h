@@ -67,7 +67,9 @@ static inline void found(const char *racks)
             .effect = LEAT_EFFECT_NODE, .index = i, .node = described(i + 1u, racks[i])};
         assert_int_equal(catalogue_apply_cluster(&catalogue, &row), LEAT_OK);
     }
-    assert_int_equal(ask_of(LEAT_CLUSTER_UPGRADE, 0), LEAT_OK);
+    const struct leat_cluster_payload level = {.effect = LEAT_EFFECT_LEVEL,
+                                               .result = LEAT_FEATURE_LEVEL_MEMBERSHIP};
+    assert_int_equal(catalogue_apply_cluster(&catalogue, &level), LEAT_OK);
     for (uint32_t i = 3; racks[i]; i++) {
         assert_int_equal(add(i + 1, 0), LEAT_OK);
         arrive(i + 1, racks[i]);

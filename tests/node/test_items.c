@@ -68,7 +68,6 @@ static int setup(void **state)
     rig.datagram_bytes = DATAGRAM_BYTES;
     rig.peers.collects_items = true;
     rig.peers.all[PEER].worker_count = 1;
-    rig.peers.all[PEER].wire_version = LEAT_WIRE_VERSION_RELAY;
     return 0;
 }
 
@@ -146,22 +145,6 @@ static void sixty_four_acknowledgements_take_four_datagrams(void **state)
     assert_int_equal(rig.sent, 4);
 }
 
-static void a_peer_of_an_older_release_gets_none(void **state)
-{
-    (void)state;
-    rig.peers.all[PEER].wire_version = LEAT_WIRE_VERSION_NAMES;
-    assert_false(add(2, acknowledgement()));
-    items_flush(&rig.peers);
-    assert_int_equal(rig.sent, 0);
-}
-
-static void a_silent_peer_gets_none(void **state)
-{
-    (void)state;
-    rig.env.now_ns++;
-    assert_false(add(2, acknowledgement()));
-}
-
 static void a_logs_other_message_does_not_overtake_its_item(void **state)
 {
     struct leat_message asks = append_of(8), vote = {.kind = LEAT_MESSAGE_VOTE_REQUEST};
@@ -208,8 +191,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(items_give_the_same_messages_back),
         TEST(sixty_four_acknowledgements_take_four_datagrams),
-        TEST(a_peer_of_an_older_release_gets_none),
-        TEST(a_silent_peer_gets_none),
         TEST(a_logs_other_message_does_not_overtake_its_item),
         TEST(a_message_has_one_worker_and_one_incarnation),
         TEST(a_short_path_takes_what_fits),

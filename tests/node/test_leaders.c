@@ -79,7 +79,6 @@ static struct node_worker *make_worker(const struct leat_config *config, unsigne
     struct node_peer *peer = &worker->peers.all[worker->peers.count++];
     peer->node_id = other->node_id;
     peer->worker_count = (uint8_t)other->worker_count;
-    peer->wire_version = LEAT_WIRE_VERSION_MAX;
     for (unsigned i = 0; i < other->worker_count; i++) {
         peer->links[i].known = true;
         peer->links[i].heard_ns = worker->env.now_ns;
@@ -194,10 +193,10 @@ static void a_bad_link_does_not_outlast_the_deadline(void **state)
     assert_in_range(ask(), 1500, 1500 + WORKERS);
 }
 
-static void a_node_that_is_down_or_old_is_not_asked(void **state)
+static void a_node_that_is_down_is_not_asked(void **state)
 {
     (void)state;
-    askers[0]->peers.all[0].wire_version = LEAT_WIRE_VERSION_LINK;
+    askers[0]->peers.all[0].links[0].heard_ns = 0;
     askers[1]->peers.all[0].links[0].heard_ns = 0;
     assert_int_equal(ask(), 0);
     assert_int_equal(sent, 0);
@@ -228,7 +227,7 @@ int main(void)
         TEST(a_silent_node_is_waited_for_once),
         TEST(an_expelled_node_waits_for_nobody),
         TEST(a_bad_link_does_not_outlast_the_deadline),
-        TEST(a_node_that_is_down_or_old_is_not_asked),
+        TEST(a_node_that_is_down_is_not_asked),
         TEST(a_leader_says_only_what_it_knows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

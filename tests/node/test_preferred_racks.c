@@ -53,8 +53,6 @@ static void a_preference_belongs_to_the_rack(void **state)
 {
     (void)state;
     found("abc");
-    assert_int_equal(prefer('a', true), LEAT_EINVAL);
-    assert_non_null(strstr(why, "feature level 7"));
     upgrade_fully();
     assert_int_equal(prefer(0, true), LEAT_EINVAL);
     assert_int_equal(prefer('x', true), LEAT_EINVAL);

@@ -39,6 +39,12 @@ void logger_limited(struct node_logger *out, struct logger_rate *rate, uint64_t 
     warnings += severity == LEAT_LOG_WARNING;
 }
 
+void peers_refuse_release(struct peer_table *of, struct node_peer *peer, uint64_t incarnation)
+{
+    (void)of, (void)peer, (void)incarnation;
+    fail();
+}
+
 static int setup(void **state)
 {
     (void)state;
@@ -69,16 +75,6 @@ static void run(uint64_t span_ns, bool heard)
     }
 }
 
-static void peers_that_ignore_probes_delay_less_than_a_second(void **state)
-{
-    (void)state;
-    run(500 * MS, true);
-    assert_true(env.clock_is_pending);
-    run(400 * MS, true);
-    assert_false(env.clock_is_pending);
-    assert_int_equal(warnings, 0);
-}
-
 static void paused_peers_are_waited_for(void **state)
 {
     (void)state;
@@ -92,7 +88,7 @@ static void a_peer_that_probes_is_waited_for(void **state)
 {
     (void)state;
     const struct leat_wire_header header = {0};
-    const struct leat_wire_probe request = {0};
+    const struct leat_wire_probe request = {.wire_version = LEAT_WIRE_VERSION_MAX};
     const struct leat_wire_view view = {.header = &header, .body = &request};
     const uint32_t fingerprint = 1;
     peers_take_probe(&peers, 0, &view, &fingerprint, 1);
@@ -106,7 +102,6 @@ static void a_peer_that_probes_is_waited_for(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(peers_that_ignore_probes_delay_less_than_a_second, setup),
         cmocka_unit_test_setup(paused_peers_are_waited_for, setup),
         cmocka_unit_test_setup(a_peer_that_probes_is_waited_for, setup),
     };

@@ -137,7 +137,7 @@ static void names_follow_kafka(void **state)
 static void ct1_the_conversion_stores_what_names_meant(void **state)
 {
     (void)state;
-    rig_found(&rig, LEAT_FEATURE_LEVEL_TRANSACTIONS);
+    rig_found(&rig, LEAT_FEATURE_LEVEL_TOPICS - 1);
     create_plain("t.tc.old", LEAT_CONSUMER_ENTRY_BYTES, 0);
     create_plain("t.topic-2", 0, 0);
     create_plain("t.topic-3", 0, 0);
@@ -147,7 +147,6 @@ static void ct1_the_conversion_stores_what_names_meant(void **state)
     create_plain("t.tc.new", LEAT_CONSUMER_ENTRY_BYTES, 1000);
     create_plain("t.tc.sized", 2 * LEAT_CONSUMER_ENTRY_BYTES, 0);
     create_plain("default.lc.c", LEAT_CONSUMER_ENTRY_BYTES, 0);
-    assert_int_equal(create("u", 1, 0), LEAT_EVERSION);
     rig_raise(&rig, LEAT_FEATURE_LEVEL_TOPICS);
     assert_child("t.0", LEAT_LABEL_PARTITION, "t.topic-2");
     assert_child("t.tc.new", LEAT_LABEL_CONSUMER, "t.topic-2");

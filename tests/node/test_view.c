@@ -114,7 +114,7 @@ static void add_peer(struct node_worker *worker, uint32_t node_id, unsigned work
     peer->member = (uint8_t)(index + 1);
     worker->peers.of_member[index + 1] = (uint8_t)index;
     peer->worker_count = (uint8_t)worker_count;
-    peer->wire_version = LEAT_WIRE_VERSION_MAX;
+    peer->feature_level = LEAT_FEATURE_LEVEL_MAX;
     for (unsigned other = 0; other < worker_count; other++)
         peer->links[other].known = true;
 }
@@ -278,10 +278,6 @@ static void nothing_is_sent_while_all_is_well(void **state)
     logs[5].core.name = LEAT_NAME_MIRROR; /* no replica */
     tick(2 * TICKS);
     assert_int_equal(messages, 0);
-    logs[6].core.damaged = true;
-    sender->peers.all[0].wire_version = LEAT_WIRE_VERSION;
-    tick(2 * TICKS);
-    assert_int_equal(messages, 0);
 }
 
 static void damage_is_seen_until_it_ends(void **state)
@@ -349,11 +345,12 @@ static void the_leader_reports_a_rebuild(void **state)
     expect("nodes", 1, "replicas", "1");
 }
 
-static void lag_is_reported_only_to_this_release(void **state)
+static void lasting_lag_is_reported(void **state)
 {
     struct leat_core *core = &logs[7].core;
     (void)state;
     core->is_voter = core->reconciled = true;
+    core->leader_run_count = 1;
     core->leader_commit_d = core->durable_pos = 1000;
     tick(TICKS);
     core->leader_commit_d = 2000; /* a moment's lag is normal */
@@ -362,9 +359,6 @@ static void lag_is_reported_only_to_this_release(void **state)
     tick(4 * TICKS);
     look(viewers);
     expect("logs", 7, "behind", "[1]");
-    sender->peers.all[0].wire_version = LEAT_WIRE_VERSION_NAMES;
-    tick(1);
-    assert_int_equal(viewers[1]->logs.reports.heard_count, 0);
 }
 
 static void sizes_arrive_in_parts(void **state)
@@ -374,12 +368,12 @@ static void sizes_arrive_in_parts(void **state)
     free_bytes = 5u << 20;
     for (uint32_t id = 0; id < LEAT_LOGS_FEW; id++)
         logs[id].shape.segment_bytes = 1u << 20;
-    sender->peers.all[0].wire_version = LEAT_WIRE_VERSION_NAMES;
+    sender->peers.all[0].feature_level = 0;
     for (unsigned i = 0; i < TICKS; i++)
         survey();
     assert_int_equal(usage_messages, 0);
     assert_true(usage_disk(&viewers[0]->logs, 1).is_awaited);
-    sender->peers.all[0].wire_version = LEAT_WIRE_VERSION_RELAY;
+    sender->peers.all[0].feature_level = LEAT_FEATURE_LEVEL_MAX;
     sender->peers.all[0].links[0].incarnation = viewers[0]->env.incarnation = 1;
     survey();
     usage_space(&viewers[0]->logs, &catalogue, &space);
@@ -601,7 +595,7 @@ static void a_client_comes_and_goes_without_a_look_at_other_logs(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(lag_is_reported_only_to_this_release),
+        TEST(lasting_lag_is_reported),
         TEST(a_client_comes_and_goes_without_a_look_at_other_logs),
         TEST(a_survey_of_all_logs_takes_many_steps),
         TEST(sizes_arrive_in_parts),

@@ -57,7 +57,6 @@ class MixedRack(Rack):
             self.give_disk(node)
         self.without_io_uring.enter = [without_io_uring.__file__]
         encryption.start(self.cluster)
-        run(self.home, "node", "upgrade")
         self.brokers = leat(self.cluster, *KAFKA_OPTIONS, lease_ms=LEASE_MS)
         self.keepers = {node: Keeper(node, self.store, *KEEPER_OPTIONS) for node in self.cluster.nodes}
         self.standby = StandbySite(Servers(self.cluster))

@@ -25,7 +25,6 @@ class PipelineRack:
     def start(self) -> None:
         self.cluster.start()
         healthy(self.home)
-        run(self.home, "node", "upgrade")
         self.pipeline.create()
         self.pipeline.start()
         with self.pipeline.load():

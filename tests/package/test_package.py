@@ -14,7 +14,7 @@ import tempfile
 from pathlib import Path
 
 HEADERS = "leat.h", "error.h", "txn.h", "topic.h", "stream.h", "group.h", "cluster.h"
-HEADERS += "async.h", "admin.h", "bulk.h", "names.h", "owner.h", "tier.h", "channel.h", "bookmark.h"
+HEADERS += "async.h", "admin.h", "bulk.h", "owner.h", "tier.h", "channel.h", "bookmark.h"
 SERVICE_HEADERS = "server.h", "caller.h", "output.h", "service.h"
 LIBDIR = "lib"  # of the build, as it was configured
 SOURCE, BUILD = os.environ["LEAT_SOURCE"], os.environ["LEAT_BUILD"]

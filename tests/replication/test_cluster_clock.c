@@ -281,16 +281,6 @@ static void a_guess_is_doubtful_until_it_is_confirmed_or_refuted(void **state)
     assert_int_equal(cluster_time(), true_time(0));
 }
 
-static void peers_that_ignore_probes_are_not_waited_for(void **state)
-{
-    (void)state;
-    begin(3, 0);
-    peers[0].answers = peers[1].answers = false;
-    reach = LEAT_CLOCK_MUTE;
-    run(TICK_NS);
-    assert_int_equal(cluster_time(), true_time(0));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -307,7 +297,6 @@ int main(void)
         cmocka_unit_test(a_single_node_follows_a_correction_of_its_start),
         cmocka_unit_test(a_brief_jump_after_a_right_start_leaves_no_trace),
         cmocka_unit_test(a_guess_is_doubtful_until_it_is_confirmed_or_refuted),
-        cmocka_unit_test(peers_that_ignore_probes_are_not_waited_for),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

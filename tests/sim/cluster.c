@@ -137,10 +137,8 @@ static void *format_main(void *context)
     struct sim_node *node = context;
     char error[512];
     bool may_fail = faults_are_on();
-    const struct leat_new_cluster founding = {
-        .feature_level = node->host.number < draw.new_founders && draw.upgrade_ms <= 1
-                             ? LEAT_FEATURE_LEVEL_MAX
-                             : 0};
+    bool is_previous = draw.upgrade_ms > 1 && node->host.number >= draw.new_founders;
+    const struct leat_new_cluster founding = {is_previous ? LEAT_FEATURE_LEVEL_FLOOR : 0, false};
     int rc = node->host.number < draw.nodes
                  ? leat_node_format(&node->config, founding, error, sizeof(error))
                  : format_joiner(&node->config, error, sizeof(error));

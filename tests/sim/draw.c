@@ -157,15 +157,6 @@ static void draw_disk(void)
 
 static bool spares; /* a scene, if one is played, has neither ambushes nor garbage but its own */
 
-/* A third of the clusters that get the highest feature level are founded at it. */
-static void draw_founders(void)
-{
-    if (draw.upgrade_ms % 3 != 1)
-        return;
-    draw.new_founders = LEAT_MEMBERS_MAX;
-    draw.upgrade_ms = 1;
-}
-
 static void draw_processes(void)
 {
     draw.crash_ms = maybe(200, 5000);
@@ -346,8 +337,6 @@ static void draw_reconcile(void)
     }
     if (draw.nodes == 1) /* no peer could refuse a clone */
         draw.clone_ms = 0;
-    if (draw.encrypt) /* the network cannot change a sealed PROBE */
-        draw.old_nodes = 0;
     if (draw.port_mbit == 0 || draw.nodes != 3)
         draw.streams = 0;
     if (draw.voters_least > draw.nodes)
@@ -377,16 +366,15 @@ void draw_make(const struct sim_overrides *overrides)
     draw_scene(overrides);
     draw_reshaping(overrides && profile_reshapes(overrides->profile));
     draw_transactions(overrides && profile_transacts(overrides->profile));
-    if (draw_reshapes() && !scene_is_strict()) /* they need feature level 4 */
+    if (draw_reshapes() && !scene_is_strict())
         draw.owner_ppm = maybe_of(STREAM_OWNERS, true, 20000, 500000);
     if (draw_reshapes() && !scene_is_strict()) {
         draw.upgrade_ms = maybe_of(STREAM_OWNERS, true, 1, 3000);
-        draw_founders();
+        if (draw.upgrade_ms % 3 == 1)
+            draw.upgrade_ms = 1;
         draw.idle_after_ms = maybe_of(STREAM_PAGES, true, 5, 500);
         draw.no_pages_ppm = maybe_of(STREAM_PAGES, draw.idle_after_ms > 0, 10000, 500000);
     }
-    if (world_draw(STREAM_RELEASES, 4) == 0)
-        draw.old_nodes = world_between(STREAM_RELEASES, 1, draw.nodes);
     if (draw.scene == 0 && draw.bandwidth_kib_ms > 0) /* congestion control fills no deep queue */
         draw.queue_kib = world_log_uniform(STREAM_RELEASES, 4, 64);
     if (world_draw(STREAM_SICKNESS, 2))

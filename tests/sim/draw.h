@@ -97,10 +97,8 @@
     X(condition_ppm, "appends under a condition")                                                  \
     X(restore_ppm, "single appends that restore a record; even logs then get an origin")           \
     X(txn_ppm, "appends that are a transaction over up to four logs")                              \
-    X(new_founders, "formatted for the highest feature level, unless upgrade_ms > 1")              \
-    X(upgrade_ms, "until an operator raises the feature level to the highest")                     \
-    X(keep_level_6, "that upgrade stops at level 6")                                               \
-    X(compress_early, "clients compress batches before that")                                      \
+    X(new_founders, "in an upgrade, the first founders, which this release has formatted")         \
+    X(upgrade_ms, "above 1: the previous release founds, and an operator then upgrades")           \
     X(owner_ppm, "appends that are owned batches")                                                 \
     X(txn_condition_ppm, "transactions with conditions")                                           \
     X(lost_parts_ms, "forwarded parts of transactions do not reach a log for a while")             \
@@ -187,8 +185,8 @@
     X(backup_ms, "each takes a cut")                                                               \
     X(holds_last, "1: no fault spoils a cut or breaks a hold; not drawn")                          \
     X(late_topics, "1: topics are created while a minority is away; not drawn")                    \
+    X(too_old, "1: node 1 runs an old release until the faults end; not drawn")                    \
     X(late_move, "1: log 1 leaves node 1 during the last audit; needs five nodes; not drawn")      \
-    X(old_nodes, "the first nodes, whose links are those of a release without the link layer")     \
     X(streams, "profile traffic: leaders that send")                                               \
     X(via, "profile traffic: 1 if clients are on a follower's host")                               \
     X(record_bytes, "profile traffic: of each record")                                             \

@@ -90,10 +90,9 @@ foreach name, run : {'seeds': [8, 56, []], 'beyond the atlas': [2, 8, ['--profil
     'bookmarks': [2, 20, ['--scene', 'disaster', '--set', 'readers=4', '--set', 'upgrade_ms=1']],
     'sleeping clients of spinning nodes': [2, 40, ['--set', 'yields=0', '--set', 'clients_sleep=1']],
     'holds': [1, 10, ['--profile', 'holds']],
-    'founding': [1, 20, ['--profile', 'membership', '--set', 'upgrade_ms=1', '--set', 'new_founders=7']],
+    'upgrade': [1, 20, ['--profile', 'membership', '--set', 'upgrade_ms=2000', '--set', 'new_founders=1']],
+    'an old node': [1, 10, ['--profile', 'bare', '--set', 'nodes=3', '--set', 'too_old=1']],
     'service topics': [1, 10, ['--scene', 'topics', '--set', 'upgrade_ms=1', '--set', 'safety_ms=2000']],
-    'runs below their level': [1, 4, ['--scene', 'topics', '--profile', 'calm', '--set', 'upgrade_ms=2',
-      '--set', 'keep_level_6=1', '--set', 'safety_ms=2000']],
     'topics': [2, 2, ['--scene', 'topics']]}
   args = sim_args + run[2] + ['--seeds']
   test('sim ' + name, leat_sim, args: args + [run[0].to_string(), '--seed', '1'], timeout: 600, priority: 3,
@@ -133,7 +132,7 @@ foreach set : ['upgrade_ms=1', 'sick_disk=1', 'sick_end=5', 'nodes=5', 'workers=
 endforeach
 test('sim, a deletion on a stuck disk', leat_sim, args: stuck_args, suite: ['sim', 'unsanitized', 'slow'], timeout: 300)
 # Most seeds of these settings reach a rare end of a run, which the checks must accept.
-foreach name, sets : {'the feature level waits for a node': ['late_topics=1'],
+foreach name, sets : {'topics are created while a node is away': ['late_topics=1'],
     'a tail cache replaces a mirror during the audit': ['late_move=1', 'stream_ms=0', 'nodes=5', 'logs=1',
       'full_mirrors=0', 'delay_us=2000', 'bandwidth_kib_ms=20', 'payload_bytes=16000', 'same_bytes=1']}
   args = sim_args + ['--seed', '1', '--seeds', '6', '--scene', 'topics', '--profile', 'calm']
@@ -148,7 +147,7 @@ foreach name, kind : {'stuck': '1', 'full': '2'}
 endforeach
 slow_return = ['upgrade_ms=1', 'sick_disk=1', 'sick_return_mbit=4', 'arena_kib=2048', 'segment_kib=1024',
   'election_ms=300', 'heartbeat_ms=30', 'delay_us=100', 'mirror_idle_ms=10000']
-cut_joins = ['joiners=1', 'client_nodes=1', 'sick_disk=0', 'old_nodes=0']
+cut_joins = ['joiners=1', 'client_nodes=1', 'sick_disk=0']
 foreach name, sets : {'a host goes on while its replica catches up': slow_return + ['sick_end=1'],
     'a host goes on after its replica was needed for a vote': slow_return + ['sick_end=5'],
     'a hung disk is healed': ['nodes=5', 'joiners=1', 'voters_least=3', 'sick_disk=1', 'sick_end=7', 'dead_after_ms=1000'],

@@ -21,7 +21,6 @@ static const struct {
     enum subject subject;
 } faults[] = {
     {SIM_loss_ppm, NETWORK},
-    {SIM_old_nodes, NETWORK},
     {SIM_sickness, NETWORK},
     {SIM_burst_ppm, NETWORK},
     {SIM_twice_ppm, NETWORK},

@@ -277,7 +277,7 @@ static void run_fill(void)
         footprint_measure();
 }
 
-/* In the other runs the feature level is raised, and the topics are created, during the faults. */
+/* In the other runs the topics are created during the faults. */
 static void run_founding(void)
 {
     const char *why = "";
@@ -286,7 +286,7 @@ static void run_founding(void)
         (void)run_until(streams_are_founded, START_NS, &why);
 }
 
-/* After a restart, the majority does not know which feature level the others support. */
+/* After a restart, the majority knows nothing of the others. */
 static void run_late_founding(void)
 {
     for (unsigned i = 0; i < cluster.count; i++)
@@ -392,6 +392,8 @@ static void run_phases(void)
     if (draw.disaster || draw.counts || world.failed)
         return;
     faults_heal();
+    if (draw.too_old)
+        cluster_kill(&cluster.nodes[0]);
     check_healed();
     cluster_start_all();
     send_minority_away();

@@ -103,8 +103,7 @@ def core_problems(files):
     """The top of libleat(3) names the core of the C API. The README, the guide and the examples use nothing else."""
     def functions(text):
         return exported & set(re.findall(r"\bleat_\w+", text))
-    exported = set(re.findall(r"\bleat_\w+", (ROOT / "client/libleat.map").read_text(encoding="utf-8") +
-                              (ROOT / "include/leat/names.h").read_text(encoding="utf-8")))
+    exported = set(re.findall(r"\bleat_\w+", (ROOT / "client/libleat.map").read_text(encoding="utf-8")))
     core = functions(files[LIBRARY_PAGE].split("\n# BEYOND THE CORE\n")[0])
     problems = [f"{name}: {function} is not in the core" for name, text in files.items()
                 if name.startswith(("README.md", "docs/start/", "docs/reference/c-examples.md", "examples/"))

@@ -70,8 +70,7 @@ def wait_for(condition, what, seconds=20.0, every=0.01):
 
 # For tests in which nobody may campaign: the machine stands still for longer than the usual timeouts now and then.
 CALM = {"election": "[1s, 2s]"}
-# For tests of levels and upgrades: each feature raises the level when it is first used, as in a cluster of 0.1.0.
-LEVEL_1 = {"feature_level": 1}
+PREVIOUS = {"feature_level": 7}  # a cluster that the previous release has founded
 
 
 def pressure(what):
@@ -129,12 +128,15 @@ class Node:
         self.formatter = LEAT
 
     def format(self):
-        """For the newest feature level, as users get it, unless the test asks for another."""
-        level = self.cluster.settings.get("feature_level")
-        environment = {**os.environ, **({"LEAT_FEATURE_LEVEL": str(level)} if level else {})}
-        done = subprocess.run([self.formatter, "format", "--config", self.config], capture_output=True, text=True,
-                              env=environment)
-        check(done.returncode == 0, f"format: {done.stdout}{done.stderr}")
+        """For the newest feature level, as users get it. The setting feature_level makes it a founder of 0.6.0."""
+        level, is_own = self.cluster.settings.get("feature_level"), self.formatter == LEAT
+        must_run(self.formatter, "format", "--config", self.config,
+                 *(("--feature-level", str(level)) if level and not is_own else ()))
+        if level and is_own:  # without a founding record, the cluster is raised only to the floor
+            check(level == 7, f"no cluster serves at feature level {level}")
+            with open(os.path.join(self.data, "identity"), "r+b") as identity:
+                identity.seek(104)
+                identity.write(bytes(8))
 
     def start(self):
         check(self.process is None, f"node {self.id} runs already")

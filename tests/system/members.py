@@ -185,7 +185,6 @@ def add(at, *options, **changes):
 
 def add_client(at: Node, **changes: object) -> Node:
     """Adds a client node to a cluster that was made with settings(), and returns when it serves."""
-    run(at, "node", "upgrade")
     node: Node = add(at, "--client", **changes)
     until(lambda: run(node, "log", "ls", code=None).returncode == 0, f"client node {node.id} to serve")
     return node

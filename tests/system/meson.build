@@ -11,8 +11,6 @@ owner = executable('owner', 'programs/owner.c', dependencies: [client_dep])
 waiter = executable('waiter', 'programs/waiter.c', dependencies: [client_dep])
 transact = executable('transact', 'programs/transact.c', dependencies: [client_dep])
 bank = executable('bank', 'programs/bank.c', dependencies: [client_dep])
-old_reader = executable('old_reader', 'programs/old_reader.c', link_with: libleat.get_shared_lib(),
-  include_directories: include_directories('../compat/4cd84a92/include'))
 topic_programs = [executable('topics', 'programs/topics.c', dependencies: [client_dep]),
   executable('group_member', 'programs/group_member.c', dependencies: [client_dep]),
   executable('example_bank', '../../examples/bank.c', dependencies: [client_dep]),
@@ -28,7 +26,7 @@ more_suites = {'hostile': ['alone'], 'failure': ['alone'], 'bank': ['slow'], 'jo
 # Most nodes block when idle. These files cover the strategies that poll.
 idle_of = {'failure': 'yield', 'packets': 'sleep', 'clock': 'sleep'}
 system_depends = [leatd, leat, leat_keeper, logbench, ledger, abuse, hostile, sequencer, tails, event_loop, libleat.get_shared_lib(),
-  transact, waiter, bank, old_reader, topic_programs, async_client, owner]
+  transact, waiter, bank, topic_programs, async_client, owner]
 script_of = {}
 foreach folder, names : {
     'backup': ['backup', 'backup_cut', 'backup_history', 'backup_txn', 'backup_verdicts', 'restore'],

@@ -69,7 +69,7 @@ static const struct metric node_metrics[] = {
 
 static const struct metric link_metrics[] = {
     {"leat_link_round_trip_seconds", NULL, "round_trip_ns", "The smoothed round trip to that node."},
-    {"leat_link_window_bytes", NULL, "window_bytes", "The congestion window; 0 for a node of an older release."},
+    {"leat_link_window_bytes", NULL, "window_bytes", "The congestion window."},
     {"leat_link_sent_messages_total", NULL, "messages_sent", "Reliable messages sent to that node, with repairs."},
     {"leat_link_lost_messages_total", NULL, "messages_lost", "Those that the peer reported missing."},
 };

@@ -9,11 +9,9 @@
 #include "base/layout/label.h"
 #include "leat/leat.h"
 
-/* The logs that exist, in order of id. Below feature level 4 the labels are those that raising it
- * would give, without history ids. */
+/* The logs that exist, in order of id. */
 struct client_catalogue {
     uint32_t count, title_count, feature_level;
-    bool has_labels;
     struct leat_log_entry entries[LEAT_LOGS_MAX];
     struct leat_catalogue_row rows[LEAT_LOGS_MAX];
     struct leat_label_row labels[LEAT_LOGS_MAX];
@@ -25,7 +23,7 @@ static inline struct leat_labelled_rows client_labelled(struct client_catalogue 
     return (struct leat_labelled_rows){catalogue->rows, catalogue->labels, catalogue->count};
 }
 
-/* Errors: as leat_logs. */
+/* Waits until the node has applied the floor (FL3). Errors: LEAT_ENOLEADER, and as leat_logs. */
 int client_catalogue_read(const char *socket, struct client_catalogue *catalogue);
 /* The log's row, or LEAT_NO_ROW. */
 uint32_t client_catalogue_row(const struct client_catalogue *catalogue, uint32_t log);
@@ -40,20 +38,8 @@ int client_status_with_leaders(const char *socket, char **ret_json);
  * are stored. They then read no partition. */
 void client_topic_trust_offsets(struct leat_topic *topic);
 
-/* LEAT_EINVAL if the cluster is below the level that `feature` needs. */
-int client_check_level(const char *socket, uint32_t level, const char *feature, char *explanation,
-                       size_t explanation_bytes);
-/* client_raise_level(), which old clients do not prevent if it `is_forced`. */
-int client_upgrade(const char *socket, uint32_t level, bool is_forced, uint32_t *ret_level,
-                   char *explanation, size_t explanation_bytes);
 /* Lets the nodes of a rack lead before others, or ends that. Errors: as leat_cluster_drain. */
 int client_prefer_rack(const char *socket, const char *rack, bool is_preferred, char *explanation,
-                       size_t explanation_bytes);
-/* client_upgrade() to the highest level up to `level_max` that the cluster accepts. */
-int client_upgrade_up_to(const char *socket, uint32_t level_max, bool is_forced,
-                         uint32_t *ret_level, char *explanation, size_t explanation_bytes);
-/* Raises the feature level to `level`, from 3 on. Errors: as leat_cluster_upgrade. */
-int client_raise_level(const char *socket, uint32_t level, uint32_t *ret_level, char *explanation,
                        size_t explanation_bytes);
 
 /* Sends a request, and repeats it while the node is busy. `ret_log` may be NULL. */
@@ -67,7 +53,7 @@ int client_service_topic_ask(const char *socket, const struct leat_topic_info *i
                              enum leat_topic_operation operation, char *explanation,
                              size_t explanation_bytes);
 
-/* leat_restore_create with the replicas, label and title of `request`. */
+/* Creates a log of `settings->owner_uid`, with the replicas, label and title of `request`. */
 int client_log_create_labelled(const char *socket, const struct leat_log_entry *settings,
                                bool is_sparse, const struct leat_topic_request *request,
                                uint64_t timeout_ns, uint32_t *ret_log, char *explanation,

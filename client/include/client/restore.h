@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Restores the records of one timestamp as a batch (CB6), for leat restore. The cluster must have
- * feature level 6. Tests: tests/apps/kafka/test_compressed.py, tests/sim/.
+ * Restores the records of one timestamp as a batch (CB6), for leat restore.
+ * Tests: tests/apps/kafka/test_compressed.py, tests/sim/.
  */
 #ifndef LEAT_CLIENT_RESTORE_H
 #define LEAT_CLIENT_RESTORE_H

@@ -57,6 +57,7 @@
 #define LEAT_WIRE_VERSION_LINK    17u /* adds LINK and the trailer */
 #define LEAT_WIRE_VERSION_FITNESS 18u /* adds FITNESS, TRAIN, RELAY and FIGURES */
 #define LEAT_WIRE_VERSION_TIMES   19u /* adds estimates to FITNESS */
+#define LEAT_WIRE_VERSION_FLOOR   19u /* that a peer must read */
 #define LEAT_WIRE_VERSION_MAX     LEAT_WIRE_VERSION_TIMES
 #define LEAT_WIRE_NUMBER_BITS     48u
 #define LEAT_WIRE_ALIGN           8u /* where a message in a datagram begins: a multiple of it */
@@ -361,13 +362,12 @@ struct leat_wire_probe {
     uint16_t client_total;
     uint16_t feature_level; /* the highest that the sender supports */
     uint16_t wire_version;  /* the highest that it reads */
-    /* From the lowest bit: the sender's founding level, and in a reply the level and the process id
-     * of its client with the oldest library. Zero before release 0.5. */
+    /* The lowest bits are the sender's founding level. Release 0.6.0 uses the others too. */
     uint32_t levels;
 };
 _Static_assert(sizeof(struct leat_wire_probe) == 64, "no padding");
 
-#define LEAT_PROBE_LEVEL_BITS 5u /* which leaves the 22 bits of a process id */
+#define LEAT_PROBE_LEVEL_BITS 5u
 
 /* Damaged and new replicas, for the cluster view. A long list is sent in parts, in order. */
 struct leat_wire_report {

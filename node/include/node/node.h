@@ -32,7 +32,7 @@ int leat_node_open_port(const struct leat_config *config, uint32_t peer_index,
 
 /* All founders must be formatted alike. */
 struct leat_new_cluster {
-    uint32_t feature_level; /* 0: level 1 */
+    uint32_t feature_level; /* 0: the newest. The simulator founds older clusters too */
     bool small_arenas;      /* base/layout/small_arenas.h */
 };
 

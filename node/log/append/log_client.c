@@ -195,8 +195,6 @@ static struct leat_refused_payload restore_judge(const struct node_log *log,
 
 static int restore_origin(struct node_log *log, uint32_t session, const struct node_append *append)
 {
-    if (!log_has_level(log, LEAT_FEATURE_LEVEL_MEMBERSHIP))
-        return LEAT_EAGAIN; /* release 0.1.0 could not read the frame */
     int rc = log_make_room(log, LEAT_FRAME_ORIGIN, LEAT_FRAME_HEADER_BYTES, 0);
     if (rc != LEAT_OK)
         return rc;
@@ -234,17 +232,9 @@ static int restore_append(struct node_log *log, uint32_t session, const struct n
     return rc;
 }
 
-static uint32_t traits_level(unsigned traits)
-{
-    return traits & LEAT_RING_COMPRESSED ? LEAT_FEATURE_LEVEL_PACKED /* CB1 */
-                                         : LEAT_FEATURE_LEVEL_TOPICS;
-}
-
 int log_append_client(struct node_log *log, uint32_t session, const struct node_append *append)
 {
-    if (append->keyed && !log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS))
-        return LEAT_EAGAIN;
-    if (append->traits != 0 && !log_has_level(log, traits_level(append->traits)))
+    if (!log_serves(log))
         return LEAT_EAGAIN;
     if (leat_ring_kind_restores(append->kind))
         return restore_append(log, session, append);

@@ -13,10 +13,8 @@
 void log_seal_pack(struct node_log *log, uint32_t flags, uint32_t session, uint64_t sequence,
                    struct leat_pack *pack)
 {
-    /* Replicas of earlier releases cannot read a frame of several records (PK1). */
-    uint32_t most = log_has_level(log, LEAT_FEATURE_LEVEL_PACKED) ? RECORDS_MAX : 1;
     while (pack->count > 0) {
-        uint32_t count = leat_pack_count(pack, most, flags & LEAT_FRAME_FLAG_PROVISIONAL);
+        uint32_t count = leat_pack_count(pack, RECORDS_MAX, flags & LEAT_FRAME_FLAG_PROVISIONAL);
         uint32_t bytes = leat_pack_bytes(pack, count);
         uint8_t *payload = log_at(log, log->chain.position) + LEAT_FRAME_HEADER_BYTES;
         LEAT_ASSERT(bytes <= log->shape.entry_bytes_max);

@@ -80,13 +80,11 @@ void log_service_stamp(const struct node_log *log, uint32_t session, uint8_t *pa
     }
 }
 
-/* ---- runs, which need feature level 7 and get their user from the leader (SR4) ---- */
+/* ---- runs, which get their user from the leader (SR4) ---- */
 
 int log_service_validate_run(const struct node_log *log, const struct node_append *append)
 {
-    if (log_service_refuses_run(log, append))
-        return LEAT_EPERM;
-    return log_has_level(log, LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2) ? LEAT_OK : LEAT_EAGAIN;
+    return log_service_refuses_run(log, append) ? LEAT_EPERM : LEAT_OK;
 }
 
 /* The client may have changed the head since it was judged. */

@@ -29,8 +29,6 @@ static void absence_excuse(struct log_table *logs, uint64_t absence_ns)
             continue;
         heartbeat_catch_up(log);
         leat_core_excuse(&log->core, logs->env->now_ns, absence_ns);
-        for (uint64_t left = log->core.followers; left != 0;) /* nobody was heard since either */
-            log->sends[leat_member_take(&left)].head_ns += absence_ns;
     }
 }
 

@@ -7,7 +7,6 @@
 #define REPORTS_REPLICAS_PER_TICK 16384u /* all peers get 1,024 reports within four ticks */
 #define REPORTS_PER_MESSAGE       64u
 #define REPORTS_LATE_NS           2000000000u /* what takes longer is reported */
-#define REPORTS_FLAGS_14          (LEAT_REPLICA_DAMAGED | LEAT_REPLICA_PROGRESS)
 
 /* ---- what there is to report ---- */
 
@@ -168,17 +167,15 @@ static void reports_send(struct log_table *logs, unsigned index, unsigned other)
     uint32_t room = (path_datagram_bytes(logs->peers, index) -
                      (uint32_t)(sizeof(struct leat_wire_header) + sizeof(report))) /
                     (uint32_t)sizeof(part[0]);
-    uint32_t known = peer->wire_version >= LEAT_WIRE_VERSION_RELAY ? UINT32_MAX : REPORTS_FLAGS_14;
     uint32_t count = 0;
     for (uint32_t i = 0; i < table->own_count; i++) {
-        if (peers_worker_of(peer, table->own[i].log_id) != other || !(table->own[i].flags & known))
+        if (peers_worker_of(peer, table->own[i].log_id) != other)
             continue;
         if (count == room || count == REPORTS_PER_MESSAGE) {
             reports_send_part(logs->peers, index, other, &report, part, count);
             count = 0;
         }
-        part[count] = table->own[i];
-        part[count++].flags &= known;
+        part[count++] = table->own[i];
     }
     reports_send_part(logs->peers, index, other, &report, part, count);
 }
@@ -192,7 +189,7 @@ void reports_tick(struct log_table *logs)
         const struct node_peer *peer = &logs->peers->all[index];
         uint64_t bit = leat_member_bit(index);
         if ((table->own_count == 0 && (table->told & bit) == 0) ||
-            peer->wire_version < LEAT_WIRE_VERSION_NAMES || !peers_is_live(logs->peers, peer))
+            !peers_is_live(logs->peers, peer))
             continue;
         for (unsigned other = 0; other < peer->worker_count; other++) {
             if (peer->links[other].known && link_is_needed(logs->peers, peer, other))

@@ -140,8 +140,9 @@ void usage_tick(struct log_table *logs, bool ends_round)
     }
     for (unsigned i = 0; i < logs->peers->count; i++) {
         const struct node_peer *peer = &logs->peers->all[i];
-        if (peer->wire_version >= LEAT_WIRE_VERSION_RELAY && peer->links[0].known &&
-            peers_is_live(logs->peers, peer) && table->told[i] != peer->links[0].incarnation)
+        /* Its probe shows that it knows this node, and will not drop the message. */
+        if (peer->feature_level != 0 && peer->links[0].known && peers_is_live(logs->peers, peer) &&
+            table->told[i] != peer->links[0].incarnation)
             usage_send(logs, i, usage);
     }
 }
@@ -206,9 +207,7 @@ struct node_disk usage_disk(const struct log_table *logs, uint32_t node_id)
     const struct node_peer *peer = usage_peer(logs->peers, node_id);
     if (node || !peer)
         return node ? node->disk : (struct node_disk){0};
-    bool is_older =
-        peer->probes ? peer->wire_version < LEAT_WIRE_VERSION_RELAY : peers_ignores_probes(peer);
-    struct node_disk disk = {.is_awaited = !is_older};
+    struct node_disk disk = {.is_awaited = true};
     for (unsigned other = 0; other < peer->worker_count; other++)
         disk.flags |= peer->links[other].no_space ? LEAT_DISK_FULL : 0U;
     return disk;

@@ -2,8 +2,7 @@
  *
  * What each node's disk has free and what its copies of logs take, for the planner and the cluster
  * view. Every worker publishes the sizes of its copies. Worker 0 sends them to the other nodes in
- * USAGE messages, when they change and once a second. A node of release 0.2.0 sends none, and only
- * its heartbeats say whether its disk is full.
+ * USAGE messages, when they change and once a second.
  *
  * The figures are hints, and up to two seconds old. Tests: tests/node/test_view.c,
  * tests/system/tools/test_health.py.

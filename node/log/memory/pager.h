@@ -42,7 +42,6 @@ struct node_pager {
     _Atomic uint64_t starved_until_ns;       /* and all that they can, whatever their shares */
     _Atomic uint64_t busy_bytes, busy_count; /* the sizes of busy logs' arenas */
     _Atomic uint64_t folded_bytes, folded_count;
-    _Atomic uint64_t pinned_bytes;    /* the sizes of the arenas that cannot free pages */
     _Atomic uint64_t allocated_bytes; /* by all reservations so far */
     _Atomic uint64_t refusals;        /* of reservations that appends waited for */
     pthread_t thread;

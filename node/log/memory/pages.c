@@ -64,7 +64,6 @@ bool pages_open(struct node_log *log, uint64_t begin_pos, uint64_t end_pos)
 void pages_close(struct node_log *log)
 {
     pages_set_busy(log, false);
-    pages_set_pinned(log, false);
     pages_set_fold(log, FOLD_FLAT);
     if (log->pages.charged_bytes != 0)
         pages_charge(log, 0);

@@ -30,7 +30,6 @@ struct log_pages {
     bool is_frozen; /* nothing may be written, and the pager gets no job (revocation.h) */
     bool has_job;   /* in the pager's queue */
     bool owes_term; /* a new leader's TERM frame waits for pages */
-    bool is_pinned; /* an older library keeps it from freeing pages */
     bool is_busy;   /* pages_share.c */
     uint8_t fold;   /* enum fold_state */
     uint64_t begin_pos, end_pos;
@@ -47,7 +46,6 @@ struct log_pages {
     uint64_t charged_before;    /* the reservation in flight */
     uint64_t rested_pos;        /* the log's end when it was last idle */
     uint64_t seen_pos, seen_ns; /* its end, and since when the sweep has seen that */
-    uint64_t older_users[NODE_CLIENTS_MAX / 64]; /* connections of older libraries (LG3) */
 };
 
 struct pages_table {
@@ -85,7 +83,6 @@ void pages_reserve(const struct pager_job *job, uint64_t charge_bytes);
 
 /* What sparse arenas may take together. One of them can always fill, so that all make progress. */
 uint64_t pages_allowance(const struct node_log *log);
-void pages_set_pinned(struct node_log *log, bool is_pinned);
 void pages_set_busy(struct node_log *log, bool is_busy);
 uint64_t pages_left_bytes(const struct node_log *log);
 void pages_set_fold(struct node_log *log, enum fold_state state);
@@ -102,8 +99,6 @@ bool fold_enter(struct node_log *log, uint64_t written_pos);
 /* For the sweep, after it has raised the horizon of a log that is not flat. */
 void fold_step(struct node_log *log, uint64_t written_pos);
 void fold_take_job(const struct pager_job *job);
-/* LG8: the arena never folds again. False: it is still folded. */
-bool fold_forbid(struct node_log *log);
 /* Recovery needs a flat arena. Blocks. False: memory.arena_dir is full. */
 bool fold_recover(struct node_log *log, bool is_valid);
 

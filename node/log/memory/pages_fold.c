@@ -116,8 +116,7 @@ void fold_step(struct node_log *log, uint64_t written_pos)
     fold_advance(log);
     bool is_stuck = pages->refused_pos > pages->end_pos &&
                     (pages->owes_term || log->env->now_ns - pages->moved_ns >= STUCK_NS);
-    if ((is_stuck || !log->arena.header->may_fold.value || !pages_favour_fold(log)) &&
-        log->env->now_ns >= pages->retry_ns)
+    if ((is_stuck || !pages_favour_fold(log)) && log->env->now_ns >= pages->retry_ns)
         fold_leave(log, written_pos);
 }
 
@@ -126,7 +125,7 @@ void fold_take_job(const struct pager_job *job)
 {
     struct node_log *log = job->log;
     enum fold_state state = log->pages.fold;
-    if (state == FOLD_ENTERING && (job->failed || !log->arena.header->may_fold.value)) {
+    if (state == FOLD_ENTERING && job->failed) {
         fold_end(log);
     } else if (state == FOLD_ENTERING) {
         node_arena_fold(&log->arena, job->begin_pos);
@@ -140,12 +139,6 @@ void fold_take_job(const struct pager_job *job)
         storage_follow(log);
         pages_set_fold(log, FOLD_LEFT);
     }
-}
-
-bool fold_forbid(struct node_log *log)
-{
-    log->arena.header->may_fold.value = 0;
-    return log->arena.header->fold.value == 0;
 }
 
 bool fold_recover(struct node_log *log, bool is_valid)

@@ -85,22 +85,12 @@ bool pages_open_recovered(struct node_log *log, struct leat_recovered *recovered
 
 /* ---- one log ---- */
 
-static bool has_older_users(const struct node_log *log)
-{
-    uint64_t any = 0;
-    for (unsigned i = 0; i < NODE_CLIENTS_MAX / 64; i++)
-        any |= log->pages.older_users[i];
-    return any != 0;
-}
-
 /* True: the horizon will rise no further, unless the log grows. */
 static bool horizon_raise(struct node_log *log)
 {
     bool is_final = true;
     uint64_t horizon_pos = node_arena_low(&log->arena);
     uint64_t sent_pos = leat_port_lowest_referenced(log->env->port, log->index);
-    if (has_older_users(log))
-        return false;
     /* A tail cache's readers fetch from a replica. */
     uint64_t stored_pos = log_is_cache(log) ? log->applied.position
                                             : leat_storage_read_back(log->env->storage, log->index,
@@ -175,7 +165,7 @@ static void sweep_folded(struct node_log *log)
     bool is_tight =
         pages->refused_pos != 0 || written_pos >= begin_pos + log->shape.segment_bytes / 2;
     if (pages->fold == FOLD_FOLDED && (is_tight || !pages->is_busy) && !horizon_raise(log) &&
-        !is_tight && log->arena.header->may_fold.value)
+        !is_tight)
         return; /* an idle log first frees what it would have to copy */
     fold_step(log, written_pos);
     pages_resume(log);
@@ -194,7 +184,6 @@ static bool sweep_log(struct node_log *log, bool is_short)
     uint64_t awaited_ns = pages->awaited_pos == log->chain.position ? AWAITED_NS : 0;
     bool is_idle =
         log->env->now_ns - pages->seen_ns >= max_u64(log->env->config->idle_after_ns, awaited_ns);
-    pages_set_pinned(log, has_older_users(log));
     pages_set_busy(log, !is_idle && log->chain.position >= pages->rested_pos + BUSY_BYTES);
     if (!pages_can_ask(log) || log->installing || log->core.cut_settling)
         return false;

@@ -39,14 +39,6 @@ void pages_set_busy(struct node_log *log, bool is_busy)
     atomic_fetch_add(&log->env->pager->busy_bytes, change * log->arena.arena_bytes);
 }
 
-void pages_set_pinned(struct node_log *log, bool is_pinned)
-{
-    uint64_t change = (uint64_t)is_pinned - log->pages.is_pinned;
-    log->pages.is_pinned = is_pinned;
-    if (change != 0)
-        atomic_fetch_add(&log->env->pager->pinned_bytes, change * log->arena.arena_bytes);
-}
-
 void pages_set_fold(struct node_log *log, enum fold_state state)
 {
     uint64_t change = (uint64_t)(state != FOLD_FLAT) - (log->pages.fold != FOLD_FLAT);
@@ -78,12 +70,10 @@ static bool rings_fit(const struct node_log *log)
            atomic_load(&pager->busy_bytes) <= busy_room_bytes(log);
 }
 
-/* Pinned logs need their whole rings. The other flat logs keep a quarter of the rest, and enough
- * for one of them to fill. */
+/* The flat logs keep a quarter of the room, and enough for one of them to fill. */
 bool pages_favour_fold(const struct node_log *log)
 {
     uint64_t room = busy_room_bytes(log), folded = atomic_load(&log->env->pager->folded_bytes);
-    room -= min_u64(room, atomic_load(&log->env->pager->pinned_bytes));
     if (log->pages.fold == FOLD_FLAT)
         folded += log->shape.segment_bytes;
     return log->pages.is_busy && !rings_fit(log) &&

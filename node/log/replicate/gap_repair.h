@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A follower asks its leader for bytes that it lacks, one gap at a time. With a node of release 0.3
- * or older, this repairs every lost datagram. Between newer nodes the link layer does that
- * (transport.h), and this is left with the bytes that arrived but were dropped. Worker's thread.
+ * A follower asks its leader for bytes that it lacks, one gap at a time. The link layer repairs
+ * lost datagrams (transport.h), so this is left with the bytes that arrived but were dropped, and
+ * with the first moments of a link. Worker's thread.
  */
 #ifndef LEAT_NODE_GAP_REPAIR_H
 #define LEAT_NODE_GAP_REPAIR_H

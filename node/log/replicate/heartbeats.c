@@ -338,7 +338,7 @@ void heartbeat_take(struct log_table *logs, unsigned index, const struct leat_wi
     if (link->told_counter != heartbeat->heard_counter)
         logs->links_due_ns = 0;
     link->told_counter = heartbeat->heard_counter;
-    link->is_reliable |= logs->peers->all[index].wire_version >= LEAT_WIRE_VERSION_LINK;
+    link->is_reliable |= logs->peers->all[index].feature_level != 0;
     link->no_space = (heartbeat->flags & LEAT_HEARTBEAT_NO_SPACE) != 0;
     marks_hear(logs->peers, index, other, heartbeat);
     heartbeat_take_asking(logs, index, other, (heartbeat->flags & LEAT_HEARTBEAT_ASK) != 0);

@@ -20,7 +20,6 @@
 #define SEND_DEAD_HEARTBEAT_NS 30000000u
 #define SEND_BULK_BYTES        LEAT_TABLE_SIZE(16u << 10, 2u << 10) /* a shorter lag is no catch-up */
 #define SEND_DOUBT_READS       8u
-#define SEND_STALLS            4u /* so often the very next bytes a peer needs, though it answers */
 
 /* An APPEND is reliable. The link needs no copy of one whose bytes are in the arena. */
 static void send_track(struct node_log *log, struct node_link *link, struct transport_head *head,
@@ -386,24 +385,6 @@ static uint32_t send_room(const struct node_log *log, unsigned peer)
     return bytes & ~(LEAT_FRAME_ALIGN - 1);
 }
 
-/* The very next bytes that a peer needs go out. If they went before, and it was heard since, and
- * needs them still, they did not arrive; congestion loses others, but these seldom time and again.
- */
-__attribute__((noinline)) static void send_head(struct node_log *log, unsigned member)
-{
-    struct node_send *send = &log->sends[member];
-    const struct leat_core_peer *peer = &log->core.peers[member];
-    unsigned index = log->peers->of_member[member];
-    if (send->head_pos != peer->memory_pos || send->head_count == 0)
-        send->head_count = 0;
-    else if (peer->heard_ns <= send->head_ns)
-        return;
-    send->head_pos = peer->memory_pos;
-    send->head_ns = log->env->now_ns;
-    if (++send->head_count > SEND_STALLS && log->env->now_ns >= log->table->congested_ns)
-        transport_doubt_path(log->peers, index, peers_worker_of(&log->peers->all[index], log->id));
-}
-
 /* Sends from *range up to `burst` datagrams; moves its begin. While the port is full the rest
  * waits. */
 __attribute__((always_inline)) static inline unsigned
@@ -443,12 +424,9 @@ send_range(struct node_log *log, unsigned member, struct node_interval *range, u
             message.flags |= LEAT_MESSAGE_LAZY;
             worker_expects(log->env);
         }
-        if (piece_end > range->begin) {
-            if (!link->is_reliable && range->begin == log->core.peers[member].memory_pos)
-                send_head(log, member);
+        if (piece_end > range->begin)
             send_datagram(log, &message, bytes, (uint32_t)(piece_end - range->begin), arena,
                           range->begin);
-        }
         range->begin = next;
         sent++;
     }

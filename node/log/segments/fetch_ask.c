@@ -9,9 +9,8 @@
 #include "logs.h"
 #include "storage/blocks.h"
 
-#define OLD_WINDOW_BYTES (64u << 10) /* of a REPAIR, which is all that release 0.2.0 answers */
-#define GAP_NS           500000u    /* after a window's last datagram, for those that it overtook */
-#define SILENT_NS        500000000u /* and an election timeout */
+#define GAP_NS    500000u    /* after a window's last datagram, for those that it overtook */
+#define SILENT_NS 500000000u /* and an election timeout */
 
 /* A link takes up to three round trips for a repair. */
 static uint64_t ask_due_ns(const struct node_log *log, const struct node_command *command)
@@ -39,17 +38,14 @@ static int ask_send(struct node_log *log, struct fetch_ask *ask)
     if (fetch->source == log->env->self)
         return ask_own_replica(log, ask);
     unsigned peer = log->peers->of_member[fetch->source];
-    bool is_old = log->peers->all[peer].wire_version < LEAT_WIRE_VERSION_RELAY;
     uint64_t gap_end =
         ask->pieces.count > 0 ? ask->pieces.intervals[ask->pieces.count - 1].begin : fetch->end_pos;
-    const struct leat_wire_repair body = {
-        ask->position,
-        min_u64(gap_end, ask->position + (is_old ? OLD_WINDOW_BYTES : FETCH_WINDOW_BYTES))};
+    const struct leat_wire_repair body = {ask->position,
+                                          min_u64(gap_end, ask->position + FETCH_WINDOW_BYTES)};
     LEAT_ASSERT((ask->tried & leat_member_bit(fetch->source)) && ask->position < fetch->end_pos);
     ask->asked_end = body.end_pos;
     ask->due_ns = ask_due_ns(log, ask->command);
-    peers_send(log, peer, is_old ? LEAT_WIRE_REPAIR : LEAT_WIRE_FETCH, &body, sizeof(body), NULL,
-               0);
+    peers_send(log, peer, LEAT_WIRE_FETCH, &body, sizeof(body), NULL, 0);
     return NODE_COMMAND_LATER;
 }
 

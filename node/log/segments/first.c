@@ -33,22 +33,9 @@ void log_publish_first(struct node_log *log)
     store_release(&log->arena.header->start_offset, log->committed.start_offset);
 }
 
-/* LG3: a reader of an earlier release asks once for all of a segment that the arena lacks. */
-static void widen_for_older_reader(const struct node_log *log, struct node_command *command)
-{
-    const struct node_rings *rings = command->rings;
-    uint64_t end_pos =
-        min_u64(command->position + leat_segment_room(&log->shape, command->position),
-                node_arena_low(&log->arena));
-    if (log->pages.is_sparse && rings && end_pos > command->position &&
-        (log->pages.older_users[rings->connection / 64] >> rings->connection % 64 & 1))
-        command->position = end_pos - 1;
-}
-
 static void ask_segment_cache(const struct node_log *log, struct node_command *command,
                               uint64_t end_pos)
 {
-    widen_for_older_reader(log, command);
     command->remote = (struct node_remote){
         .committed_pos = end_pos,
         .local_pos = log_is_cache(log) ? node_arena_low(&log->arena) : log->core.base_pos,

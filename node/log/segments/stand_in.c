@@ -24,9 +24,7 @@ static bool copy_hears_leader(const struct leat_core *core)
 static bool replica_is_left_behind(const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    if (!copy_hears_leader(core) ||
-        log->peers->all[log->peers->of_member[core->leader]].feature_level <
-            LEAT_FEATURE_LEVEL_STAND_INS)
+    if (!copy_hears_leader(core))
         return false;
     if (!core->reconciled)
         return core->cut_settling || core->vote_done_seq < core->floor_seq;

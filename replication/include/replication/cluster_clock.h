@@ -35,7 +35,6 @@
 enum leat_clock_reach {
     LEAT_CLOCK_ALONE,  /* no majority is linked */
     LEAT_CLOCK_LINKED, /* a majority is linked and may reply to probes */
-    LEAT_CLOCK_MUTE,   /* a majority is linked, but only with peers that ignore probes */
 };
 
 enum leat_clock_state { LEAT_CLOCK_UNSET, LEAT_CLOCK_PROVISIONAL, LEAT_CLOCK_CONFIRMED };

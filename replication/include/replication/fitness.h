@@ -22,11 +22,10 @@ enum leat_link_trouble {
     LEAT_TROUBLE_SLOW = 2,
     LEAT_TROUBLE_LOSSY = 4,
     LEAT_TROUBLE_SMALL_MTU = 8,
-    LEAT_TROUBLE_NAMED = 15,     /* the causes that health lists as problems */
-    LEAT_TROUBLE_AVOID = 16,     /* its estimate is troubled */
-    LEAT_TROUBLE_CONFIRMED = 32, /* only sent: release 0.5.0 hands a log over if both are set */
-    LEAT_TROUBLE_NO_RELAY = 64,  /* the peer has an older release, or the link lacks encryption */
-    LEAT_TROUBLE_LATE = 256,     /* its round trip has more than doubled */
+    LEAT_TROUBLE_NAMED = 15,    /* the causes that health lists as problems */
+    LEAT_TROUBLE_AVOID = 16,    /* its estimate is troubled */
+    LEAT_TROUBLE_NO_RELAY = 64, /* the peer has sent no probe, or the link lacks encryption */
+    LEAT_TROUBLE_LATE = 256,    /* its round trip has more than doubled */
     LEAT_TROUBLE_FLAPPING = 512,
     LEAT_TROUBLE_LIMITED = 1024, /* it loses more than the link layer tolerates */
     LEAT_TROUBLE_WARNED = 1792,  /* the causes of which health warns */

@@ -52,7 +52,7 @@ _Static_assert(sizeof(struct leat_identity) == 104, "no padding");
 
 /* Follows the identity in its block. Releases before 0.5 leave it zero, and do not read it. */
 struct leat_founding_record {
-    uint32_t feature_level; /* at which this founder wants the cluster to start; 0: level 1 */
+    uint32_t feature_level; /* the newest of the release that has formatted this founder */
     uint32_t crc;           /* of feature_level, seeded with the identity's */
 };
 _Static_assert(sizeof(struct leat_founding_record) == 8, "no padding");

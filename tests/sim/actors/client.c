@@ -162,7 +162,7 @@ static void wish_draw(struct wish *wish)
         wish->condition = ledger.logs[wish->log].record_count + world_draw(STREAM_CLIENTS, 3);
 }
 
-static void wish_restore(struct sim_client *self, struct wish *wish, unsigned count)
+static void wish_restore(struct sim_client *self, struct wish *wish)
 {
     uint64_t sequence = restore_origin(self->client, wish->log);
     if (sequence == 1)
@@ -171,7 +171,7 @@ static void wish_restore(struct sim_client *self, struct wish *wish, unsigned co
         ledger_fence_started(wish->log, answers_identity(self), sequence);
     if (restore_awaits_origin(wish->log))
         wish->log = 1;
-    wish->restores = (count == 1 || operator_has_upgraded()) && restore_is_drawn();
+    wish->restores = restore_is_drawn();
     if (!wish->restores)
         return;
     wish->ack = LEAT_ACK_DURABLE;
@@ -206,7 +206,7 @@ static bool actor_append(struct sim_client *self)
     answers_draw_chain(self, wish.log, &wish.condition);
     if (world_chance(STREAM_CLIENTS, draw.batch_ppm))
         count = (unsigned)world_between(STREAM_CLIENTS, 2, BATCH_MAX);
-    wish_restore(self, &wish, count);
+    wish_restore(self, &wish);
     wish.is_owned =
         wish.condition == LEDGER_NOWHERE && owners_draw(self, wish.log, answers_identity);
     if (wish.is_owned)

@@ -69,6 +69,5 @@ struct leat_client *operator_attach(const char *socket);
 bool operator_append(const char *socket, uint32_t log);
 /* All logs were made, as far as that goes. */
 bool operators_are_done(void);
-bool operator_has_upgraded(void);
 
 #endif

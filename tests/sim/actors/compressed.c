@@ -57,8 +57,7 @@ static unsigned compressed_add(struct leat_client *client, uint64_t number, cons
 unsigned batch_fill(const struct sim_client *self, uint64_t number, const uint32_t *bytes,
                     unsigned count)
 {
-    bool compresses =
-        (operator_has_upgraded() || draw.compress_early) && number % 2 == 0 && !self->dishonest;
+    bool compresses = number % 2 == 0 && !self->dishonest;
     unsigned added = compresses ? compressed_add(self->client, number, bytes, count) : 0;
     if (added > 0)
         return added;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Compressed batches (ADR 0127). Once the feature level allows it, every second batch is one.
+ * Compressed batches (ADR 0127). Every second batch is one.
  */
 #ifndef LEAT_SIM_COMPRESSED_H
 #define LEAT_SIM_COMPRESSED_H

@@ -30,7 +30,6 @@ struct wish {
 
 static void create_logs(const char *socket)
 {
-    bool is_cut_off = false; /* each call then waits for its deadline, longer than L1 does */
     for (uint32_t id = 2; id <= draw.logs; id++) {
         struct leat_log_entry entry = {.segment_bytes = 1u << 20,
                                        .arena_bytes = 2u << 20,
@@ -38,12 +37,6 @@ static void create_logs(const char *socket)
                                        .accepts_replicated = draw.replicated_ppm > 0};
         entry.name[0] = (char)('a' + id);
         uint32_t made;
-        if (is_cut_off && check_log_exists(id))
-            continue;
-        if (draw.idle_after_ms > 0 &&
-            draw_reshapes()) /* below that level the log gets a whole arena */
-            is_cut_off = client_raise_level(socket, LEAT_FEATURE_LEVEL_TOPICS, NULL, NULL, 0) ==
-                         LEAT_EDEADLINE;
         if (draw_reshapes() &&
             (draw.idle_after_ms > 0 || world_draw(STREAM_RESHAPE, 3) != 0 || cluster.count > 7) &&
             reshape_create(socket, &entry))
@@ -147,22 +140,15 @@ void operator_wish(enum operator_wish kind, unsigned node, uint32_t log, uint64_
     process_start(&cluster.nodes[node].host, operator_main, wish);
 }
 
-static bool has_upgraded;
-
-bool operator_has_upgraded(void)
-{
-    return has_upgraded;
-}
-
 static void *upgrade_main(void *context)
 {
     (void)context;
-    uint32_t level = draw.keep_level_6 ? LEAT_FEATURE_LEVEL_PACKED : LEAT_FEATURE_LEVEL_MAX;
     thread_sleep(draw.upgrade_ms * SIM_MS);
     for (unsigned tries = 0; tries < UPGRADE_TRIES; tries++) {
         const char *socket = cluster_socket(0);
-        has_upgraded = socket && client_raise_level(socket, level, NULL, NULL, 0) == LEAT_OK;
-        if (has_upgraded)
+        uint32_t level = 0;
+        if (socket && leat_cluster_upgrade(socket, &level, NULL, 0) == LEAT_OK &&
+            level == LEAT_FEATURE_LEVEL_MAX)
             break;
         thread_sleep(AWAY_NS);
     }
@@ -172,8 +158,7 @@ static void *upgrade_main(void *context)
 void operators_begin(void)
 {
     creating = 0;
-    has_upgraded = false;
-    if (draw.upgrade_ms > 0)
+    if (draw.upgrade_ms > 1)
         process_start(&cluster.nodes[0].host, upgrade_main, NULL);
 }
 

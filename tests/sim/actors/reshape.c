@@ -165,7 +165,7 @@ static void do_drain(void)
             .node = {.node_id = node + 1, .flags = ends ? 0 : LEAT_NODE_DRAINED}});
 }
 
-/* It is refused for a node without a rack, and below feature level 7. */
+/* It is refused for a node without a rack. */
 static void do_prefer(void)
 {
     const struct leat_node_row *row = roster_row(any_active(NULL));
@@ -283,7 +283,7 @@ void reshape_once(void)
 static void joins_cut(bool has_grown)
 {
     unsigned leader = NOBODY;
-    if (draw.cut_joins == 0 || draw.nodes < 3 || draw.old_nodes > 0 || draw.encrypt == 2)
+    if (draw.cut_joins == 0 || draw.nodes < 3 || draw.encrypt == 2)
         return;
     (void)check_leader(0, &leader);
     for (unsigned node = (unsigned)draw.nodes; node < draw.nodes + draw.joiners + draw.client_nodes;
@@ -299,9 +299,6 @@ static void joins_cut(bool has_grown)
 bool reshape_has_grown(const char **ret_why)
 {
     bool is_short = cluster.count < draw.nodes + draw.joiners + draw.client_nodes;
-    if (draw.client_nodes > 0 && roster.level < LEAT_FEATURE_LEVEL_CLIENT_NODES && all.busy == 0)
-        ask(&(struct leat_cluster_request){.operation = LEAT_CLUSTER_UPGRADE,
-                                           .version = LEAT_FEATURE_LEVEL_CLIENT_NODES});
     if (is_short && all.busy == 0)
         add(NOBODY);
     *ret_why = "a node is not added";
@@ -349,10 +346,6 @@ bool reshape_has_mended(const char **ret_why)
     *ret_why = "a lost node is not replaced, or a request not answered";
     if (!draw_reshapes())
         return true;
-    for (unsigned i = 0; i < cluster.count && !roster.is_on; i++) {
-        if (cluster.nodes[i].away) /* the level is raised only when it is back */
-            return all.busy == 0;
-    }
     if (all.healed_ns == 0)
         all.healed_ns = world.now_ns;
     for (unsigned i = 0; i < cluster.count; i++) {

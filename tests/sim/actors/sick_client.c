@@ -24,8 +24,7 @@ void *sick_creator_main(void *context)
     uint32_t id = 0;
     int rc = LEAT_EAGAIN;
     /* An attempt that has timed out may have created the log. */
-    while (!operator_has_upgraded() ||
-           ((rc = leat_log_create_replicas(cluster_socket(0), &entry, (uint32_t)draw.sick_replicas,
+    while (((rc = leat_log_create_replicas(cluster_socket(0), &entry, (uint32_t)draw.sick_replicas,
                                            SIM_S, &id, NULL, 0)) != LEAT_OK &&
             rc != LEAT_EEXISTS))
         thread_sleep(20 * SIM_MS);

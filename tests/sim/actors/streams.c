@@ -311,21 +311,8 @@ void streams_finish(void)
         streams.phase = STREAMS_FINISHING;
 }
 
-/* Raising the feature level needs every node. The topics are owed only when all are back if log 0
- * really lacks the level, and the node that the refusal names is really absent. */
-static bool awaits_a_node(void)
-{
-    if (!cluster_anyone_is_away() || streams.phase != STREAMS_FOUNDING || streams.blamed_id == 0 ||
-        streams.blamed_id > cluster.count || roster.level >= streams.needed_level)
-        return false;
-    const struct sim_node *node = &cluster.nodes[streams.blamed_id - 1];
-    return !node->removed && (node->away || node->lost || !node->process);
-}
-
 bool streams_are_over(const char **ret_why)
 {
-    if (awaits_a_node())
-        return true;
     if (streams.phase != STREAMS_AUDITED) {
         *ret_why = streams.awaited ? streams.awaited : "the topics are not created or opened";
         return false;

@@ -25,16 +25,6 @@ void stream_operator_begin(void)
     memset(&passing, 0, sizeof(passing));
 }
 
-/* A plain topic needs level 3, but only the step to level 2 waits for a silent node. */
-static void refusal_note(const char *why, uint32_t flags)
-{
-    static const char before_id[] = ", and node ";
-    const char *blame = strstr(why, "has not announced it") ? strstr(why, before_id) : NULL;
-    streams.blamed_id = blame ? (uint32_t)strtoul(blame + strlen(before_id), NULL, 10) : 0;
-    streams.needed_level =
-        flags & LEAT_TOPIC_COMPACTED ? LEAT_FEATURE_LEVEL_TOPICS : LEAT_FEATURE_LEVEL_MEMBERSHIP;
-}
-
 static bool define(const char *socket, const char *name, uint32_t partitions, uint32_t flags)
 {
     struct leat_topic_info info;
@@ -51,8 +41,6 @@ static bool define(const char *socket, const char *name, uint32_t partitions, ui
         .segment_bytes = 1u << 20, .arena_bytes = 2u << 20, .entry_bytes_max = 41u << 10};
     int rc = leat_topic_define(socket, &info, STREAM_CALL_NS, why, sizeof(why));
     world_trace("the topic '%s' is defined: %s %s", name, leat_error_name(rc), why);
-    if (rc != LEAT_OK && rc != LEAT_EEXISTS)
-        refusal_note(why, flags);
     return rc == LEAT_OK || rc == LEAT_EEXISTS;
 }
 

@@ -34,9 +34,6 @@ enum stream_phase { STREAMS_FOUNDING, STREAMS_RUNNING, STREAMS_FINISHING, STREAM
 struct sim_streams {
     enum stream_phase phase;
     bool is_healed;
-    /* Of the last refused topic: the feature level that it needs, and the node that was said to
-     * hold that level back (0: none). */
-    uint32_t needed_level, blamed_id;
     uint64_t lag_ns, tombstone_ns, lease_ns;
     const char *awaited;         /* by the auditor */
     uint64_t service_offsets[2]; /* the next to check, of the commands and of the output */

@@ -142,8 +142,6 @@ static bool burst_append(const struct user *user)
         if (may ? result.error == LEAT_EPERM : leat_outcome(result.error) == LEAT_END_OK)
             world_fail("SV12", "an append of user %u to %s ends with %s", user->uid,
                        names[user->is_output], leat_error_name(result.error));
-        if (draw.keep_level_6 && result.user == FORM_RUN && result.error == LEAT_OK)
-            world_fail("SR4", "%s takes a run at feature level 6", names[user->is_output]);
         reached.service_refusals += result.error == LEAT_EPERM;
     }
     return count == 0;
@@ -286,8 +284,7 @@ static void topic_define(const char *socket, bool is_output)
                         .id = STRANGER_UID,
                         .may = LEAT_MAY_APPEND | LEAT_MAY_TRIM}}}};
     (void)snprintf(info.name, sizeof(info.name), "%s", names[is_output]);
-    if (client_raise_level(socket, LEAT_FEATURE_LEVEL_PACKED, NULL, NULL, 0) == LEAT_OK)
-        (void)leat_topic_define(socket, &info, STREAM_CALL_NS, NULL, 0);
+    (void)leat_topic_define(socket, &info, STREAM_CALL_NS, NULL, 0);
 }
 
 static void user_act(const struct user *user)
@@ -313,10 +310,6 @@ void stream_service_live(struct stream_life *life)
     struct leat_topic_info info = {.size = sizeof(info)};
     struct user user = {.socket = life->socket, .uid = uids[stream_any(3)]};
     user.is_output = stream_any(2);
-    if (draw.upgrade_ms == 0 || world.now_ns < draw.upgrade_ms * SIM_MS) {
-        thread_sleep(SIM_S / 4); /* the run is to stay below feature level 6 */
-        return;
-    }
     if (leat_topic_describe(life->socket, names[user.is_output], &info, &user.log, 1) != LEAT_OK) {
         topic_define(life->socket, user.is_output);
         return;

@@ -152,7 +152,7 @@ void watchers_power_cut(const struct sim_host *host)
 /* Nodes of an older release give no figures. */
 bool watchers_last_begin(void)
 {
-    if (draw.watchers == 0 || draw.old_nodes > 0 || cluster.cloned || draw.beyond)
+    if (draw.watchers == 0 || cluster.cloned || draw.beyond)
         return false;
     unsigned node = (unsigned)any(cluster.count);
     if (cluster_is_out(&cluster.nodes[node]) || !cluster_socket(node))

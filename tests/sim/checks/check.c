@@ -44,9 +44,8 @@ static void records_committed(uint32_t log_id, uint64_t begin, uint64_t end,
     struct frame_values records;
     struct leat_part record;
     bool is_packed = frame->type_flags & LEAT_FRAME_FLAG_PACKED;
-    if (is_packed && draw.client_nodes == 0 && /* they are added after one */
-        (draw.upgrade_ms == 0 || world.now_ns < draw.upgrade_ms * SIM_MS))
-        world_fail("PK1", "log %u has a packed frame before the upgrade", log_id);
+    if (roster.level < LEAT_FEATURE_LEVEL_FLOOR)
+        world_fail("FL3", "log %u has a record at feature level %u", log_id, roster.level);
     reached.packed += is_packed;
     frame_values_begin(&records, frame);
     for (uint32_t i = 0; frame_values_next(&records, &record); i++)

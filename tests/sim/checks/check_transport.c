@@ -46,7 +46,7 @@ static bool network_only_delays(void)
     if (draw.counts_sickness == 2) /* a rate limit drops long datagrams first */
         return false;
     return draw.loss_ppm <= 100000 && draw.damage_ppm + draw.mtu_ppm + draw.small_ms +
-                                              draw.bad_link_ms + draw.old_nodes + draw.reorder_ppm +
+                                              draw.bad_link_ms + draw.reorder_ppm +
                                               draw.bandwidth_kib_ms ==
                                           0;
 }
@@ -78,14 +78,12 @@ void transport_disguise(unsigned from, unsigned to, uint8_t *message)
 {
     struct leat_wire_header *header = (void *)message;
     struct leat_wire_probe *probe = (void *)(header + 1);
-    to = starts_intended_host(&cluster.nodes[from], header->to_node, to);
-    if (from >= draw.old_nodes && to >= draw.old_nodes)
+    if (header->kind != LEAT_WIRE_PROBE || !faults_are_on())
         return;
-    if (header->version >= LEAT_WIRE_VERSION_LINK && from != SIM_CLONE && to != SIM_CLONE &&
-        !cluster.cloned)
-        world_fail("LK9", "node %u sends a trailer to node %u, which reads none", from + 1, to + 1);
-    if (header->kind != LEAT_WIRE_PROBE)
+    if (to == 0 && world.now_ns > 2 * SIM_S)
+        world_fail("FL4", "node %u keeps a link to a node of an old release", from + 1);
+    if (from != 0)
         return;
-    probe->wire_version = LEAT_WIRE_VERSION_LINK - 1;
+    probe->wire_version = LEAT_WIRE_VERSION_FLOOR - 1;
     leat_wire_seal(header, probe, probe + 1);
 }

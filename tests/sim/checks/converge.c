@@ -114,6 +114,15 @@ static bool is_excused(unsigned node)
            (cluster.nodes[node].host.hurt && !cluster.nodes[node].process);
 }
 
+/* A move may need that node. Only the operator of a run that reshapes replaces one. */
+static bool lacks_a_node(void)
+{
+    bool is_lost = false;
+    for (unsigned i = 0; i < cluster.count && !draw_reshapes(); i++)
+        is_lost |= is_excused(i);
+    return is_lost || cluster_anyone_is_away();
+}
+
 bool check_commands_wait(unsigned node)
 {
     for (unsigned i = 0; i < draw.workers; i++) {
@@ -388,8 +397,8 @@ static bool log_converged(uint32_t id, const char **ret_why)
                                replica->commit_d != end || check_truths[id].end.position != end))
             return explain(ret_why, id, i, "the replica is behind");
     }
-    if (!roster.is_on || cluster_anyone_is_away())
-        return true; /* a move may need the node that is away */
+    if (lacks_a_node())
+        return true;
     if (!log_is_placed(id, leader))
         return explain(ret_why, id, leader, "the voters or the names differ from the placement");
     if (!log_follows_racks(id))
@@ -431,7 +440,7 @@ bool check_converged(const char **ret_why)
         if (!log_converged(id, ret_why))
             return false;
     }
-    if (!roster.is_on || cluster_anyone_is_away())
+    if (lacks_a_node())
         return true;
     *ret_why = "the node table lacks a node's new address";
     return addresses_are_known() && roster_is_settled(ret_why) && check_all_logs_serve(ret_why) &&

@@ -27,7 +27,6 @@ void costs_draw(void)
         .nodes = 3,
         .voters_least = 3,
         .nodes_most = 6,
-        .new_founders = LEAT_MEMBERS_MAX,
         .upgrade_ms = 1,
         .workers = 1,
         .logs = 2,

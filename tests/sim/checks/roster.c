@@ -137,8 +137,6 @@ static uint8_t rack_preference(const char *rack)
 
 static void prefer_commit(const struct leat_node_row *asked)
 {
-    if (roster.level < LEAT_FEATURE_LEVEL_PREFERRED_RACKS)
-        world_fail("PL5", "a rack is preferred at feature level %u", roster.level);
     world_trace("table: %s has preference %u", asked->rack, leat_node_is_preferred(asked));
     for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
         struct leat_node_row *row = &roster.nodes[i];
@@ -305,12 +303,23 @@ static void catalogue_commit(const struct leat_catalogue_payload *payload)
     roster.last_log_id = log;
 }
 
+static void level_commit(uint32_t level)
+{
+    bool is_upgrade = draw.upgrade_ms > 1 && 2 * draw.new_founders <= draw.nodes;
+    if (level == LEAT_FEATURE_LEVEL_MAX && is_upgrade && world.now_ns < draw.upgrade_ms * SIM_MS)
+        world_fail("FL1", "the previous release's cluster gets the newest level unasked");
+    if (level != LEAT_FEATURE_LEVEL_MEMBERSHIP && level < LEAT_FEATURE_LEVEL_MAX &&
+        (draw.upgrade_ms <= 1 || level != LEAT_FEATURE_LEVEL_FLOOR))
+        world_fail("FL1", "the cluster is raised only to level %u", level);
+    roster.level = level;
+}
+
 static void cluster_commit(const struct leat_cluster_payload *payload)
 {
     if (payload->effect == LEAT_EFFECT_PLACE)
         spread_commit(payload);
     if (payload->effect == LEAT_EFFECT_LEVEL)
-        roster.level = payload->result;
+        level_commit(payload->result);
     if (payload->effect == LEAT_EFFECT_NODE)
         node_commit(payload->index, &payload->node);
     else if (payload->effect == LEAT_EFFECT_LEVEL)

@@ -72,8 +72,7 @@ static bool may_serve_only_itself(uint32_t id)
  * that drifts makes a node's own links look shorter than any other. */
 uint64_t stuck_note_deadline(void)
 {
-    bool can_compare = draw.jitter_us <= SICK_JITTER_US_MAX && draw.old_nodes == 0 &&
-                       draw.drift_ppm <= DRIFT_PPM_MAX;
+    bool can_compare = draw.jitter_us <= SICK_JITTER_US_MAX && draw.drift_ppm <= DRIFT_PPM_MAX;
     for (uint32_t id = 0; id < LEDGER_LOGS_MAX; id++)
         all.is_owed[id] =
             can_compare && leads_unwritten(id, all.unwritten_pos[id]) && !may_serve_only_itself(id);

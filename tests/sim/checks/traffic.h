@@ -40,8 +40,7 @@ bool traffic_carries(struct datagram *datagram);
 void check_transport(unsigned node, const struct node_worker *worker);
 /* A copy of what was sent before: it was true then. */
 bool transport_is_copy(const struct leat_wire_header *header);
-/* Makes a PROBE announce a release without the link layer, if one of the hosts is in `old_nodes`.
- */
+/* Until the faults end, the probes of node 1 announce a release that its peers must refuse. */
 void transport_disguise(unsigned from, unsigned to, uint8_t *message);
 
 #endif

@@ -513,7 +513,7 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
     if (payload_bytes > 0 &&
         (network.card_ns == 0 || arena >= ARENAS_MAX || !datagram_refer(&pending->ranges, &range)))
         memcpy(pending->bytes + range.at, payload, payload_bytes);
-    if (draw.old_nodes > 0)
+    if (draw.too_old)
         transport_disguise(port->host, address_of(port, peer) % SIM_HOSTS_MAX, pending->bytes + at);
     pending->length_bytes = at + bytes;
     port->counters.tx_bytes += bytes;

@@ -79,7 +79,8 @@ bool clients_scribble_one(void)
     if (!self->process || !self->client || self->client->state != CLIENT_UP)
         return false;
     struct leat_ring_client *shared = self->client->rings.shared;
-    uint64_t *words[] = {&shared->tail.value, &shared->completion_head.value, &shared->armed.value};
+    uint64_t *words[] = {&shared->tail.value, &shared->completion_head.value,
+                         &shared->unused.value};
     uint64_t which = world_draw(STREAM_FAULTS, 5);
     if (which < 3)
         *words[which] ^= 1ull << world_draw(STREAM_FAULTS, 64);

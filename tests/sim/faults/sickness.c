@@ -105,8 +105,7 @@ bool sickness_phase_begin(void)
             well[count++] = node;
     }
     if (draw.sickness == SICK_NONE || draw.sickness > SICK_LIVENESS_LAST || count < 3 ||
-        draw.old_nodes > 0 || draw.encrypt == 2 || cluster.cloned ||
-        (port_is_sick() && draw.balance_after_ms == 0))
+        draw.encrypt == 2 || cluster.cloned || (port_is_sick() && draw.balance_after_ms == 0))
         return false;
     unsigned at = (unsigned)world_draw(STREAM_SICKNESS, count);
     sick_node = well[at];

@@ -282,7 +282,6 @@ def writers_wait(cluster):
     dest = os.path.join(cluster.dir, "backup")
     new_log(one, "orders", "restored")
     run(one, "backup", dest)
-    run(one, "node", "upgrade")
     remove(one, "orders")
     log = create(one, "orders")
     check(library().configure(one, log, 0, UNFINISHED_NS)[0] == 0, "as if a restore had begun")

@@ -10,7 +10,7 @@ import time
 import folders  # noqa: F401
 import links
 import test_encryption
-from cluster import (LEAT, LEVEL_1, PATIENCE, Cluster, Failure, Node, as_user, check, library,
+from cluster import (LEAT, PATIENCE, Cluster, Failure, Node, as_user, check, library,
                      run_tests, skip_unless_root, slow)
 from members import (Load, add, add_client, ask, audit, by_id, conclude, create, healthy, next_address, refused,
                      remove, replace, run, settings, spawn, until, view)
@@ -52,7 +52,6 @@ def is_heard(at: Node, node: Node) -> bool:
 
 def serves_without_replicas(cluster: Cluster) -> None:
     one = cluster.start()
-    refused(one, "node", "add", next_address(one), "--client", saying=["level 6", "leat node upgrade"])
     data = append(one, 1, 3)
     client = add_client(one, budget="16MiB")
     check([row["client"] for row in view(one)["nodes"]] == [False, True] and client.answer()["client"], "the JSON")
@@ -215,7 +214,6 @@ def rejoins_after_two_recoveries(cluster: Cluster) -> None:
 def unlisted_one_serves_nothing(cluster: Cluster) -> None:
     cluster.start()
     one, two = by_id(cluster, 1), by_id(cluster, 2)
-    run(one, "node", "upgrade")
     one.stop()
     client = add_client(two)
     run(client, "append", data=b"lost\n")
@@ -287,7 +285,7 @@ def serves_containers(cluster: Cluster) -> None:
 
 TESTS = [
     ("a client node serves, holds nothing and is not missed", serves_without_replicas,
-     LEVEL_1 | settings(1, mirrors="full")),
+     settings(1, mirrors="full")),
     (slow("every call works after a cut, a stop and a kill"), outlasts_cuts_and_restarts, settings(workers=2)),
     (slow("no path gives a client node a replica"), no_path_gives_a_replica, settings(balance_after="1s")),
     (slow("the clocks of client nodes have no say"), clocks_have_no_say, settings(1)),

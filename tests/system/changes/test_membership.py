@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, LEVEL_1, PATIENCE, check, run_tests, skip_unless_root, slow
+from cluster import LEAT, PATIENCE, PREVIOUS, check, run_tests, skip_unless_root, slow
 from members import (Load, add, address, ask, conclude, create, fill, forget, healthy, join, lead, next_address,
                      placement, prepare, refused, remove, replace, replicas, run, settings, spawn, states, until, view,
                      wipe)
@@ -133,8 +133,6 @@ def removes_itself(cluster):
 def changes_its_address(cluster):
     cluster.start()
     one, two, three = cluster.nodes
-    check(ask(one, "node", "upgrade")["feature_level"] == 8, "the level")
-    until(lambda: view(three)["feature_level"] == 8, "node 3 to learn the level")
     load = Load([one])
     three.stop()
     new = address(cluster, 9)
@@ -156,7 +154,6 @@ def was_away_for_every_change(cluster):
     """Node 1 returns when none of the nodes in its file exists any more."""
     cluster.start()
     one, two, three = cluster.nodes
-    run(two, "node", "upgrade")
     Load([one]).stop()
     one.stop()
     four = replace(two, three)
@@ -240,7 +237,6 @@ def refusals_give_reasons(cluster):
     refused(one, "log", "create", "two", "--replicas", 2, code=2, saying=["1, 3, 5 or 7"])
     refused(one, "log", "create", "five", "--replicas", 5, code=2, saying=["3 nodes"])
 
-    run(one, "node", "upgrade")
     three.kill()
     until(lambda: all(ask(node, "health", code=None)["down"] == [3] for node in (one, two)), "node 3 to count as down")
     refused(one, "node", "remove", 2, "--fewer-replicas", saying=["quorum"])
@@ -297,11 +293,12 @@ def only_operators_change_nodes(cluster):
     user = ("setpriv", "--reuid=65531", "--regid=65531", "--clear-groups")
     for words in (("node", "add", address(cluster, 4)), ("node", "replace", 3),
                   ("node", "remove", 3, "--fewer-replicas"),
-                  ("node", "cancel", 3), ("node", "drain", 3), ("node", "upgrade"),
+                  ("node", "cancel", 3), ("node", "drain", 3),
                   ("log", "move", 1, "--to", 1, "--fewer-replicas")):
         answer = ask(one, *words, code=1, enter=user)
         check(answer["error"] == "LEAT_EPERM", f"{words}: {answer}")
-    check(view(one)["feature_level"] == 1, "a refused request raised the level")
+    refused(one, "node", "upgrade", saying=["stays 7", "only the node's user or root"], enter=user)
+    check(view(one)["feature_level"] == 7, "a refused request raised the level")
     all_on(one, [1, 2, 3])
     ask(one, "node", "add", address(cluster, 4))
     healthy(one)
@@ -331,7 +328,7 @@ def rolling_restart(cluster):
     """The procedure of an upgrade, at both feature levels. The clients stay attached."""
     cluster.start()
     load = Load(cluster.nodes, [1, create(cluster.nodes[0], "orders")])
-    for level in 1, 8:
+    for level in 7, 8:
         for node in cluster.nodes:
             if level == 8:
                 run(node, "node", "drain", node.id)
@@ -353,7 +350,7 @@ TESTS = [
     (slow("all three founders are replaced in turn"), all_founders_are_replaced, settings()),
     (slow("the only node is replaced"), single_node_is_replaced, settings(1)),
     (slow("the leader removes itself"), removes_itself, settings()),
-    (slow("a node changes its address"), changes_its_address, LEVEL_1 | settings()),
+    (slow("a node changes its address"), changes_its_address, settings()),
     (slow("a node was away for every change"), was_away_for_every_change, settings()),
     (slow("interrupted changes resume"), interrupted_changes_resume, settings(rebuild_rate=SLOWLY)),
     (slow("changes are cancelled"), changes_are_cancelled, settings(rebuild_rate=SLOWLY)),
@@ -361,9 +358,9 @@ TESTS = [
     ("fewer replicas need an option", replicas_are_not_dropped_by_mistake, settings()),
     ("the last node cannot be removed", last_node_stays, settings(1)),
     (slow("a token serves one disk"), token_serves_one_disk, settings()),
-    ("only operators change nodes", only_operators_change_nodes, LEVEL_1 | settings(more="clients: {uids: [65531]}\n")),
+    ("only operators change nodes", only_operators_change_nodes, PREVIOUS | settings(more="clients: {uids: [65531]}\n")),
     (slow("nodes with different worker counts join and leave"), worker_counts_differ, settings(workers=2)),
-    (slow("a rolling restart under load"), rolling_restart, LEVEL_1 | settings()),
+    (slow("a rolling restart under load"), rolling_restart, PREVIOUS | settings()),
 ]
 
 if __name__ == "__main__":

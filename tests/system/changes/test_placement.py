@@ -346,7 +346,6 @@ def site_is_lost(cluster):
     """Five nodes on the sites a, a, b, b and c. Site c is distant, and its client appends throughout."""
     cluster.start()
     distant = cluster.nodes[4]
-    run(distant, "node", "upgrade")
     logs = [1, create(distant, "three", 3)]
     alone = create(distant, "alone", on=[5])
     refused(distant, "node", "prefer", "--rack", "x", saying=["no node is in rack 'x'", "a, b, c"])
@@ -381,7 +380,6 @@ def site_is_lost(cluster):
 def handover_stays_in_preferred_racks(cluster):
     """The racks are a, a, b, b and c. The balancer moves one log a second, so the handover chooses for the rest."""
     one = cluster.start()
-    run(one, "node", "upgrade")
     run(one, "node", "prefer", "--rack", "b")
     one = cluster.nodes[0]
     logs = [0, 1] + [create(one, f"log{i}") for i in range(3)]
@@ -397,7 +395,6 @@ def leaders_are_balanced(cluster):
     """Twelve logs on three nodes with two workers each, after a restart and after a join."""
     cluster.start()
     one, two, _ = cluster.nodes
-    run(one, "node", "upgrade")
     logs = [create(one, f"log{i}") for i in range(10)]
 
     def balanced():

@@ -10,7 +10,7 @@ from pathlib import Path
 from unittest import mock
 
 import folders  # noqa: F401
-from cluster import LEAT, LEVEL_1, Library, check, must_run, run_tests, slow, wait_for, write_file
+from cluster import LEAT, Library, check, must_run, run_tests, slow, wait_for, write_file
 
 MIB = 1 << 20
 SMALL = {"segment_bytes": MIB, "arena_bytes": 4 * MIB, "entry_bytes_max": 65536}
@@ -335,7 +335,7 @@ sys.exit(run_tests([
     ("a client releases the arenas of deleted logs", deleted_arenas_are_released, {**ONE, "count": 1}),
     ("retention by bytes and by age", retained, TWO),
     (slow("trims and transfers asked of any node"), asked_anywhere, TWO),
-    ("the smallest memory budget counts", least_budget, LEVEL_1 | TWO),
+    ("the smallest memory budget counts", least_budget, TWO),
     (slow("every node loses power"), restarted, TWO),
     (slow("nodes with unlike counts of workers"), unequal, ONE),
 ]))

@@ -33,7 +33,6 @@ def each_log(node, verb, number):
 
 def create_logs(cluster):
     first = cluster.nodes[0]
-    run(first, "node", "upgrade")
     with step("creation"):
         for number in range(LOGS // TOPIC_LOGS):  # a topic has one log more than partitions
             run(first, "topic", "create", f"t{number}", "--partitions", TOPIC_LOGS - 1, "--segment", "1MiB",

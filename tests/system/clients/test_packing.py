@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The records of batches and transactions share frames from feature level 6 on (ADR 0123)."""
+"""The records of batches and transactions share frames (ADR 0123)."""
 import os
 import sys
 from itertools import groupby
 
 import folders  # noqa: F401
-from cluster import LEVEL_1, run_tests
-from members import create, refused, run, settings
+from cluster import run_tests
+from members import create, run, settings
 from test_owners import ABORT, COMMIT, FIRST, TXN, put, record, same, values
 from test_topics import records, topic
 
@@ -26,21 +26,15 @@ def transaction(node, log, texts):
 def transactions_are_packed(cluster):
     node, texts = cluster.start(), [str(i) * (1 + i % 9) for i in range(130)]
     create(node, "a")
-    run(node, "node", "upgrade", "--level", 5)
-    refused(node, "node", "upgrade", "--level", 99, saying=["expected 3 to"], code=2)
-    same(transaction(node, "a", texts), [1] * 130)
-    run(node, "node", "upgrade")
-    refused(node, "node", "upgrade", "--level", 5, saying=["never lowered"], code=2)
     same(transaction(node, "a", texts), [64, 64, 2])
     same(transaction(node, "a", ["a", "b", "c" * 20000, "d" * 9000, "e" * 9000, "f"]), [2, 1, 1, 2])
     before = records(node, "--log", "a")
     cluster.power_cycle()
-    same(records(cluster.leader(), "--log", "a", "--from", 140), before[140:])
+    same(records(cluster.leader(), "--log", "a", "--from", 10), before[10:])
 
 
 def verdicts_divide_frames(cluster):
     node = cluster.start()
-    run(node, "node", "upgrade")
     topic(node, "t", 1, "--compact", "--compact-lag", "0s")
     batch = [record(FIRST | TXN, "1:a"), record(TXN, "2:b"), record(TXN, "3:c"), record(TXN, "1:X", 2),
              record(TXN, "2:Y", 2), record(0, "4:d"), record(0, "5:e")]
@@ -57,5 +51,5 @@ def verdicts_divide_frames(cluster):
 
 
 if __name__ == "__main__":
-    sys.exit(run_tests([("transactions are packed after the upgrade", transactions_are_packed, LEVEL_1 | settings(1)),
+    sys.exit(run_tests([("transactions are packed", transactions_are_packed, settings(1)),
                         ("verdicts divide a batch's frames", verdicts_divide_frames, settings(1))]))

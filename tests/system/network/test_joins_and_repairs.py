@@ -25,7 +25,6 @@ def list_only_itself(node: Node) -> None:
 
 def join_through_relays(cluster: Cluster, changes: Callable[[int], dict[str, str]]) -> None:
     one = cluster.nodes[0]
-    run(one, "node", "upgrade")
     lead(one, 0)
     lead(one, 1)
     try:
@@ -54,7 +53,6 @@ def repair_behind_slow_link(cluster: Cluster, is_new: bool) -> None:
     one, two, three = cluster.nodes
     with disks(cluster, [three], 100) as disk_of:
         cluster.start()
-        run(one, "node", "upgrade")
         healthy(three)
         disk_of[three].fill()
         log = 2 if is_new else 1

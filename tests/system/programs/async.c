@@ -7,7 +7,6 @@
  */
 #include <leat/admin.h>
 #include <leat/bulk.h>
-#include <leat/names.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -283,7 +282,7 @@ static void calls_beside_appends(void)
     uint32_t log = log_create("mixed");
     struct small record = small(log, LEAT_FLAT_KEY);
     SAME(leat_append(client, log, "a", 1, LEAT_ACK_DURABLE, LONG_NS, &result), LEAT_EBLOCKS);
-    SAME(leat_append_at_wait(client, log, 0, "a", 1, LEAT_ACK_DURABLE, 1, &result), LEAT_EBLOCKS);
+    SAME(leat_append_if(client, log, 0, "a", 1, LEAT_ACK_DURABLE, 1, &result), LEAT_EBLOCKS);
     SAME(leat_outcome(result.error), LEAT_END_NO);
     SAME(leat_tail(client, log, LEAT_ACK_DURABLE, NULL, NULL), LEAT_EBLOCKS);
     SAME(leat_flush(client, LONG_NS), LEAT_EBLOCKS);

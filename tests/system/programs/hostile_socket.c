@@ -109,7 +109,8 @@ static int ring_map(const char *path, uint64_t ring_bytes, uint64_t completion_c
     text[0] = 0;
     if (ring.socket < 0)
         return LEAT_ECLOSED;
-    struct leat_control_request request = request_make(LEAT_CONTROL_ATTACH, 1, 0);
+    struct leat_control_request request =
+        request_make(LEAT_CONTROL_ATTACH, 1, LEAT_FEATURE_LEVEL_MAX);
     request.ring_bytes = ring_bytes;
     request.completion_count = completion_count;
     int rc = getrandom(&request.client, sizeof(request.client), 0) == sizeof(request.client) &&

@@ -283,11 +283,11 @@ static void rivals(void)
     OK(leat_consumer_rewind(two, TIMEOUT_NS));
     OK(consume(two, 2, log));
     EXPECT(consume(one, 2, log), LEAT_ECONDITION);
-    OK(leat_consumer_offsets(topic, "same", TIMEOUT_NS, &offset));
+    OK(leat_consumer_describe(topic, "same", TIMEOUT_NS, &offset, 1));
     EXPECT(offset, 3);
     OK(leat_tail(client, log, LEAT_ACK_DURABLE, NULL, &offset));
     EXPECT(offset, 4);
-    EXPECT(leat_consumer_offsets(topic, "nobody", TIMEOUT_NS, &offset), LEAT_ENOTFOUND);
+    EXPECT(leat_consumer_describe(topic, "nobody", TIMEOUT_NS, &offset, 1), LEAT_ENOTFOUND);
     leat_consumer_close(one);
     leat_consumer_close(two);
     leat_consumer_close(other);
@@ -317,7 +317,7 @@ static void bounded(void)
         OK(leat_consumer_rewind(consumer, TIMEOUT_NS));
         OK(leat_log_info(client, entry.log, &info));
     }
-    OK(leat_consumer_offsets(topic, "slow", TIMEOUT_NS, &offset));
+    OK(leat_consumer_describe(topic, "slow", TIMEOUT_NS, &offset, 1));
     EXPECT(offset, 1);
     leat_consumer_close(consumer);
     leat_topic_close(topic);

@@ -7,7 +7,7 @@ from contextlib import closing
 
 import folders  # noqa: F401
 import members
-from cluster import LEVEL_1, Cluster, Node, check, run_tests
+from cluster import Cluster, Node, check, run_tests
 from test_access import CLIENTS, GROUP, READER, STRANGER, WRITER, denied, run, start
 
 OTHERS = [f"user:{4000000001 + number}:read" for number in range(30)]
@@ -28,8 +28,6 @@ def last_grants_hold(node: Node) -> None:
 def a_topic_takes_32_grants(cluster: Cluster) -> None:
     node, backup = start(cluster), cluster.dir + "/backup"
     run(node, 0, "topic", "create", "t", "--partitions", "1", "--compact", "--compact-lag", "0s", "--segment", "1MiB")
-    members.refused(node, "topic", "allow", "t", *GRANTS[:5], code=2, saying=["leat node upgrade"])
-    run(node, 0, "node", "upgrade")
     run(node, 0, "topic", "allow", "t", *GRANTS)
     for wrong in [*GRANTS, "everyone:read"], [f"user:{uid}:admin" for uid in range(1, 6)], [*OTHERS, "everyone:admin"]:
         run(node, 0, "topic", "allow", "t", *wrong, code=2)
@@ -37,7 +35,7 @@ def a_topic_takes_32_grants(cluster: Cluster) -> None:
     run(node, 0, "backup", backup + "-empty")
     with closing(Cluster(**members.settings(1))) as new:
         members.run(new.start(), "restore", backup + "-empty")
-        check(members.ask(new.nodes[0], "topic", "info", "t")["allowed"] == GRANTS, "a restore raises the level")
+        check(members.ask(new.nodes[0], "topic", "info", "t")["allowed"] == GRANTS, "a restore keeps the grants")
     run(node, 0, "topic", "grow", "t", "--partitions", "2")
     last_grants_hold(node)
     for kind in "consumer", "group":
@@ -62,4 +60,4 @@ if __name__ == "__main__":
     if os.geteuid() != 0:
         print("1..0 # SKIP needs root")
         sys.exit(0)
-    sys.exit(run_tests([("a topic takes 32 grants", a_topic_takes_32_grants, LEVEL_1 | members.settings(1) | CLIENTS)]))
+    sys.exit(run_tests([("a topic takes 32 grants", a_topic_takes_32_grants, members.settings(1) | CLIENTS)]))

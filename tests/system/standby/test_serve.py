@@ -161,15 +161,6 @@ def client_node(cluster):
     host.is_delayed("it is the client node 2, which has no replicas: take it out of --from")
 
 
-def low_level(cluster):
-    node = found(cluster)
-    host = Host(cluster).follow(server := Server(node))
-    host.is_delayed("a standby needs feature level 4: run leat node upgrade")
-    check(not server.is_healthy() and host.status(code=1)["cut"] is None, "a cut below that level")
-    run(node, "node", "upgrade")
-    host.catch_up()
-
-
 def older_follower(cluster):
     """It learns the server's version, and the server's operator what to do."""
     server = Server(found(cluster))
@@ -387,7 +378,6 @@ TESTS = [
     (slow("sb8 cuts take a fifth of the time"), rests, settings(1)),
     (slow("sb8 the default pause reaches a distant leader"), distant_leader, settings()),
     (slow("sb11 a follower refuses a server beside a client node"), client_node, settings(1)),
-    (slow("a cluster below feature level 4 gives no cut"), low_level, settings(1) | {"feature_level": 3}),
     (slow("an older follower is refused"), older_follower, settings(1)),
     ("sb11 a server accepts only the listed certificates", refused_followers, settings(1)),
     (slow("sb11 a follower refuses a removed or revoked server"), refused_servers, settings(1)),

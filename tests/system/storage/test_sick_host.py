@@ -153,7 +153,6 @@ def log_is_created_meanwhile(cluster, fail, recover, has_node_table):
         cluster.start()
         healthy(one)
         if has_node_table:
-            run(one, "node", "upgrade")
         healthy(three)
         fail(disk_of[three])
         new, gone = (ask(one, "log", "create", name, "--segment", "1MiB", "--arena", "2MiB")["log"]
@@ -215,7 +214,6 @@ def hung_disk_is_healed(cluster):
     one, _, three, *_ = cluster.nodes
     with disks(cluster, [three], 64) as disk_of:
         cluster.start()
-        run(one, "node", "upgrade")
         log = create(one, "moved", on=[1, 2, 3])
         healthy(one)
         _, output = follow(three, "followed", log)

@@ -348,8 +348,8 @@ def small_arenas(scratch):
             check(local.leat("tail", "--log", log, "-n", "99") == text, f"the records of {log}")
 
     with in_container(scratch) as local:
-        says(local.cluster("up", "--net", "udp", "--replicated", "--feature-level", "1"), "small arenas")
-        local.leat("log", "create", "second")  # at feature level 1
+        says(local.cluster("up", "--net", "udp", "--replicated"), "small arenas")
+        local.leat("log", "create", "second")
         says(local.leat("log", "create", "large", "--segment", "16MiB", code=1), "smaller --arena")
         local.leat("topic", "create", "events", "--partitions", "2")
         local.leat("service", "create", "counter")

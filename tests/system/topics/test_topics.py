@@ -11,7 +11,7 @@ import sys
 import threading
 
 import folders  # noqa: F401
-from cluster import BUILD, CALM, LEAT, LEVEL_1, PATIENCE, check, run_tests, skip_unless_root, slow, write_file
+from cluster import BUILD, CALM, LEAT, PATIENCE, check, run_tests, skip_unless_root, slow, write_file
 from members import ask, by_id, create, refused, run, settings, spawn, until
 
 HERE = os.path.join(BUILD, "tests", "system")
@@ -84,10 +84,7 @@ def keys_and_headers(cluster):
     check(all(r["headers"] == [{"name": "by", "value": "ann"}] for r in found), f"{found}")
     check(run(node, "tail", "--topic", "orders", "-n", 1, "--key-separator", "\\t").stdout == b"21\t3\nfoobar\t4\n",
           "-n")
-    log = made["partitions"][6]["log"]
     check(run(node, "tail", "orders.6").stdout == b"1:2\n4\n", "a partition is a log")
-    check(output_of(program(node, "old_reader", node.socket, log)) == b"0 1:2\n\n1 4\n\n",
-          "a program of release 0.1.0 sees more than the values")
 
     run(node, "append", "--key-separator", "=", "--batch", data=b"\xff=a\n=b\n\nc=\n")
     run(node, "append", "--key", "d", "--if-offset", 3, data=b"e\n")
@@ -152,7 +149,6 @@ def administration(cluster):
 def concurrent_creates(cluster):
     cluster.start()
     one = cluster.nodes[0]
-    run(one, "node", "upgrade")
     counts = [2, 3, 3]
     rivals = [spawn(node, "topic", "create", "t", "--partitions", count, *SMALL)
               for node, count in zip(cluster.nodes, counts)]
@@ -228,9 +224,6 @@ def other_users(cluster):
     owner, reader, stranger = ({"enter": ["setpriv", f"--reuid={uid}", f"--regid={uid}", "--clear-groups"]}
                                for uid in (OWNER, READER, STRANGER))
     keep = "--retention-bytes", "2MiB"
-    refused(node, "topic", "create", "t", "--partitions", 2, saying=["leat node upgrade"], **owner)
-    refused(node, "txn", data=b"default\tx\n", saying=["leat node upgrade"], **owner)
-    run(node, "node", "upgrade")
     topic(node, "t", 2, *keep, **owner)
     produce(node, "t", range(9), **owner)
     refused(node, "txn", data=b"t.0\tx\ndefault\tx\n", saying=["line 2", "'default'", "not granted"], **owner)
@@ -426,7 +419,7 @@ TESTS = [
     ("topics are created, changed and deleted", administration, {**settings(1), "budget": "64MiB"}),
     (slow("concurrent and interrupted creates end in one topic"), concurrent_creates, settings()),
     ("consumers resume", consumers, settings(1)),
-    ("other users cannot take a topic or a consumer", other_users, LEVEL_1 | settings(1, more=USERS)),
+    ("other users cannot take a topic or a consumer", other_users, settings(1, more=USERS)),
     ("leat txn commits all or nothing", txn_command, settings(1)),
     (slow("leat txn ls shows what a transaction waits for"), undecided_transactions, settings()),
     (slow("the examples"), examples, settings()),

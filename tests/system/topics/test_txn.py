@@ -8,7 +8,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import folders  # noqa: F401
-from cluster import LEVEL_1, PATIENCE, check, library, run_tests, skip_unless_root, slow
+from cluster import PATIENCE, check, library, run_tests, skip_unless_root, slow
 from members import MIB, ask, create, healthy, lead, move, placement, refused, run, settings, spawn, until, view
 from transactions import PROGRAMS, Client, forgotten, texts, undecided, whole_streams
 
@@ -65,11 +65,6 @@ def commits(cluster):
     expected = {a: ["plain", "a1", "a2"], b: ["b0", "b1", "alone", "", "after"]}
     for node in cluster.nodes:
         holds(node, expected)
-    for log, records in expected.items():
-        done = subprocess.run([os.path.join(PROGRAMS, "old_reader"), cluster.nodes[2].socket, str(log)],
-                              capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
-        check(done.stdout.splitlines() == [f"{offset} {text}" for offset, text in enumerate(records)],
-              f"the reader of b7d519a: {done.stdout} {done.stderr}")
     forgotten(cluster.nodes)
     cluster.verify_digests()
 
@@ -213,9 +208,6 @@ def refusals(cluster):
     run(node, "log", "allow", shared, f"user:{USER}:append")
     run(node, "log", "allow", private, f"user:{USER}:read")
     user, client = Client(node, user=USER), Client(node)
-    level = view(node)["feature_level"]
-    user.call("begin", error="EPERM")
-    check(view(node)["feature_level"] == level < 3, "a user does not raise the feature level")
 
     def fails(who, *words, error):
         who.build([(shared, "refused")])
@@ -455,7 +447,7 @@ TESTS = [
     (slow("64 logs"), many_logs, settings(workers=2)),
     (slow("notes reach a log that has moved"), moved_log, settings(mirror_idle="100ms")),
     (slow("the largest parts through a follower"), large_parts, settings()),
-    ("refused transactions append nothing", refusals, LEVEL_1 | settings(1, more=f"clients: {{uids: [{USER}]}}\n")),
+    ("refused transactions append nothing", refusals, settings(1, more=f"clients: {{uids: [{USER}]}}\n")),
     ("tails and fences wait for an undecided transaction", waiting, settings()),
     (slow("a departed client's undecided part delays no other client"), departed_client, settings()),
     ("a commit outlives its client's node", node_restarts, settings()),

@@ -11,8 +11,6 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "common/founding_level.h"
-
 #define TIMEOUT_NS 60000000000u
 /* A node's part of /dev/shm with the usual sizes: 34 MiB for logs 0 and 1, 32 each for three
  * further logs or gateways, and 64 for a service. */
@@ -41,8 +39,6 @@ static const char up_help[] =
     "  --sql-port N, --kv-port N, --kafka-port N, --grpc-port N\n"
     "                  of node 1; each next node takes the next; 0: any [3306, 6379, 9092, 50051]\n"
     "  --standby       keep a standby, DIR/node101.yaml, to try leat standby; implies --encrypt\n"
-    "  --feature-level N\n"
-    "                  start below the newest level, for programs with an older libleat\n"
     "  --no-start      only write and format the nodes, so that you can edit DIR/nodeN.yaml;\n"
     "                  worker.count, storage.journal and default_log are fixed by "
     "then\n" TIMEOUT_HELP "\n"
@@ -191,8 +187,6 @@ struct wish {
     bool replicated;
     bool encrypt;
     bool standby;
-    const char *level_option;
-    uint32_t feature_level;
 };
 
 static int wish_check(const struct cli_common *common, const struct wish *wish)
@@ -223,8 +217,6 @@ static int wish_compare(const struct cluster *cluster, const struct wish *wish)
         snprintf(made, sizeof(made), "without --replicated");
     else if ((wish->encrypt || wish->standby) && !cluster->encrypted)
         snprintf(made, sizeof(made), "without --encrypt");
-    else if (wish->level_option && wish->feature_level != cluster->founding_level)
-        snprintf(made, sizeof(made), "with --feature-level %" PRIu32, cluster->founding_level);
     if (!made[0])
         return CLI_OK;
     return cli_fail(CLI_USAGE, LEAT_EINVAL,
@@ -247,7 +239,6 @@ static int up_create(struct cluster *cluster, const struct wish *wish)
     cluster->replicated = wish->replicated;
     cluster->encrypted = wish->encrypt || wish->standby;
     cluster->has_standby = false;
-    cluster->founding_level = wish->feature_level;
     cluster->small_arenas = launch_memory_share(cluster->node_count).free_mib < USUAL_ARENAS_MIB;
     int exit_code = cluster_create(cluster);
     if (exit_code != CLI_OK && cluster->made_dir)
@@ -383,7 +374,6 @@ int cli_cluster_up(int count, char **arguments)
          &gateways[CLUSTER_KAFKA].has_port},
         {"grpc", CLI_FLAG, &gateways[CLUSTER_GRPC].is_on, NULL},
         {"grpc-port", CLI_NUMBER, &gateways[CLUSTER_GRPC].port, &gateways[CLUSTER_GRPC].has_port},
-        {"feature-level", CLI_TEXT, &wish.level_option, NULL},
         {"no-start", CLI_FLAG, &no_start, NULL},
         {"timeout", CLI_SECONDS, &request.timeout_ns, NULL},
     };
@@ -392,8 +382,6 @@ int cli_cluster_up(int count, char **arguments)
     if (request.common.done)
         return exit_code;
     exit_code = wish_check(&request.common, &wish);
-    if (exit_code == CLI_OK)
-        exit_code = cli_founding_level(&request.common, wish.level_option, &wish.feature_level);
     if (exit_code == CLI_OK)
         exit_code = cluster_gateways_check(&request.common, gateways);
     if (exit_code == CLI_OK)

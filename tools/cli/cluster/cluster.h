@@ -87,14 +87,13 @@ struct cluster {
     unsigned node_count;
     uint32_t node_ids[LEAT_NODES_MAX];
     char net[16];
-    bool replicated;         /* the default log accepts replicated appends */
-    bool encrypted;          /* `up` made a CA, and each node gets a certificate */
-    bool has_standby;        /* it is encrypted then */
-    bool made_dir;           /* `up` made DIR, so --purge removes it */
-    bool complete;           /* every founder is formatted */
-    unsigned grow_to;        /* `up` still has to add nodes until there are so many; 0: none */
-    bool small_arenas;       /* base/layout/small_arenas.h */
-    uint32_t founding_level; /* its first feature level */
+    bool replicated;   /* the default log accepts replicated appends */
+    bool encrypted;    /* `up` made a CA, and each node gets a certificate */
+    bool has_standby;  /* it is encrypted then */
+    bool made_dir;     /* `up` made DIR, so --purge removes it */
+    bool complete;     /* every founder is formatted */
+    unsigned grow_to;  /* `up` still has to add nodes until there are so many; 0: none */
+    bool small_arenas; /* base/layout/small_arenas.h */
     struct cluster_change change;
     struct cluster_gateway gateways[CLUSTER_GATEWAY_KINDS];
 };

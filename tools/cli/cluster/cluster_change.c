@@ -19,8 +19,7 @@
 
 #define RESUME_HELP "After an interruption, the same command resumes the change.\n"
 #define RACK_HELP   "  --rack NAME     the new node's rack\n"
-#define CLIENT_HELP                                                                                \
-    "  --client        a client node, which holds no replicas; raises the feature level to 6\n"
+#define CLIENT_HELP "  --client        a client node, which holds no replicas\n"
 #define TIMEOUT_HELP                                                                               \
     "  --timeout TIME  stop waiting for the data after TIME, with exit code 4 [no limit]\n"
 
@@ -183,13 +182,8 @@ static int join_register(struct cluster_request *request, const cJSON *view)
                                  .port = (uint16_t)cli_json_number(asked, "port")};
     if (cli_view_node(view, change.joining))
         return CLI_OK;
-    int rc = change.is_client
-                 ? client_raise_level(request->common.socket, LEAT_FEATURE_LEVEL_CLIENT_NODES, NULL,
-                                      explanation, sizeof(explanation))
-                 : LEAT_OK;
-    if (rc == LEAT_OK)
-        rc =
-            leat_cluster_add(request->common.socket, &node, NULL, explanation, sizeof(explanation));
+    int rc =
+        leat_cluster_add(request->common.socket, &node, NULL, explanation, sizeof(explanation));
     int exit_code = cli_changed(&request->common, rc, explanation);
     if (exit_code == CLI_FAILED)
         (void)node_forget(cluster, change.joining);

@@ -185,8 +185,6 @@ static bool state_parse(struct cluster *cluster, const cJSON *root)
     cluster->encrypted = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "encrypted"));
     cluster->has_standby = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "standby"));
     cluster->small_arenas = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "small_arenas"));
-    uint32_t level = (uint32_t)cli_json_number(root, "founding_level");
-    cluster->founding_level = level != 0 ? level : LEAT_FEATURE_LEVEL_FIRST;
     cluster->made_dir = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "made_dir"));
     cluster->complete = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "complete"));
     cluster->grow_to = (unsigned)cli_json_number(root, "grow_to");
@@ -244,7 +242,6 @@ static char *state_print(const struct cluster *cluster)
     cJSON_AddBoolToObject(root, "encrypted", cluster->encrypted);
     cJSON_AddBoolToObject(root, "standby", cluster->has_standby);
     cJSON_AddBoolToObject(root, "small_arenas", cluster->small_arenas);
-    cJSON_AddNumberToObject(root, "founding_level", cluster->founding_level);
     cJSON_AddBoolToObject(root, "made_dir", cluster->made_dir);
     cJSON_AddBoolToObject(root, "complete", cluster->complete);
     cli_add_number(root, "grow_to", cluster->grow_to);

@@ -204,7 +204,7 @@ int cluster_format_node(const struct cluster *cluster, unsigned index, const cha
     if (exit_code != CLI_OK)
         return exit_code;
     int rc = leat_node_check(&config, config.path, error, sizeof(error));
-    const struct leat_new_cluster founding = {cluster->founding_level, cluster->small_arenas};
+    const struct leat_new_cluster founding = {.small_arenas = cluster->small_arenas};
     if (rc == LEAT_OK)
         rc = token ? leat_node_format_join(&config, token, error, sizeof(error))
                    : leat_node_format(&config, founding, error, sizeof(error));

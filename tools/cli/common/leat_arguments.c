@@ -18,36 +18,9 @@
 
 /* An alias applies to every command that has the option. */
 static const struct leat_alias aliases[] = {
-    {"-f", "follow"},
-    {"-F", "follow"},
-    {"-n", "last"},
-    {"-q", "quiet"},
-    {"-w", "watch"},
-    {"-y", "yes"},
-    {"-a", "all"},
-    {"--inflight", "in-flight"},
-    {"--since", "from"},
-    {"--level", "ack"},
-    {"--force", "yes"},
-    /* These were unique prefixes in release 0.1.0. */
-    {"--t", "timeout"},
-    {"--con", "config"},
-    {0},
-};
-
-/* These were unique prefixes of one command in release 0.5.0. */
-static const struct {
-    const char *command;
-    struct leat_alias alias;
-} prefixes[] = {
-    {"health", {"--s", "socket"}},
-    {"top", {"--s", "socket"}},
-    {"service replay", {"--s", "socket"}},
-    {"service replay", {"--c", "config"}},
-    {"service replay", {"--co", "config"}},
-    {"service replay", {"--f", "from-snapshot"}},
-    {"service replay", {"--fr", "from-snapshot"}},
-    {"service replay", {"--fro", "from-snapshot"}},
+    {"-f", "follow"},    {"-F", "follow"},   {"-n", "last"},     {"-q", "quiet"},
+    {"-w", "watch"},     {"-y", "yes"},      {"-a", "all"},      {"--inflight", "in-flight"},
+    {"--since", "from"}, {"--level", "ack"}, {"--force", "yes"}, {0},
 };
 
 struct scan {
@@ -230,23 +203,12 @@ static int option_take(struct scan *scan, const struct cli_option *option)
     return exit_code == CLI_OK ? check_repetition(scan, option, text) : exit_code;
 }
 
-static void aliases_collect(const char *command, struct leat_alias *rows)
-{
-    for (size_t i = 0; i < COUNT(prefixes); i++) {
-        if (strcmp(prefixes[i].command, command) == 0)
-            *rows++ = prefixes[i].alias;
-    }
-    memcpy(rows, aliases, sizeof(aliases));
-}
-
 int cli_arguments(struct cli_common *common, const struct cli_option *options, size_t option_count,
                   int count, char **arguments)
 {
     struct leat_option table[CLI_OPTIONS_MAX];
-    struct leat_alias own_aliases[COUNT(prefixes) + COUNT(aliases)];
-    aliases_collect(common->name, own_aliases);
     struct scan scan = {common, options,
-                        .line = {arguments + 1, arguments + count, table, option_count, own_aliases,
+                        .line = {arguments + 1, arguments + count, table, option_count, aliases,
                                  .is_like_tail = true}};
     int exit_code = CLI_OK, found;
     for (size_t i = 0; i < option_count; i++)

@@ -92,17 +92,9 @@ void cli_ids_put(cJSON *object, const char *name, const struct cli_ids *set)
 
 /* ---- the view ---- */
 
-/* A node of release 0.1.0 answers with its ordinary status, which has no "nodes". */
 int cli_view_read(const char *socket, cJSON **ret_view)
 {
-    cJSON *view;
-    int rc = leat_json_ask(leat_cluster_status, socket, &view);
-    if (!cJSON_IsArray(cli_view_nodes(view))) {
-        cJSON_Delete(view);
-        return rc == LEAT_OK ? LEAT_EVERSION : rc;
-    }
-    *ret_view = view;
-    return LEAT_OK;
+    return leat_json_ask(leat_cluster_status, socket, ret_view);
 }
 
 cJSON *cli_view_try(const char *socket)
@@ -189,7 +181,7 @@ void cli_placement_put(cJSON *object, const cJSON *log)
     for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]) && log; i++) {
         const cJSON *field = cJSON_GetObjectItemCaseSensitive(log, fields[i]);
         cJSON_DeleteItemFromObjectCaseSensitive(object, fields[i]);
-        if (field) /* a node of release 0.2.0 lacks some */
+        if (field)
             cJSON_AddItemToObject(object, fields[i], cJSON_Duplicate(field, true));
     }
 }

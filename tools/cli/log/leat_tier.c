@@ -14,16 +14,14 @@
 
 int cli_tier_check(const struct cli_common *common, uint64_t local_bytes, uint64_t segment_bytes)
 {
-    char given[LEAT_AMOUNT_BYTES], low[LEAT_AMOUNT_BYTES], explanation[512] = "";
+    char given[LEAT_AMOUNT_BYTES], low[LEAT_AMOUNT_BYTES];
     if (local_bytes == 0)
         return CLI_OK;
     if (local_bytes / 2 < segment_bytes || local_bytes >> 20 > LEAT_ROW_LOCAL_MIB_MAX)
         return cli_usage(
             common, "--local-bytes is %s, expected at least %s (two segments), and less than 8TiB",
             leat_size_text(local_bytes, given), leat_size_text(2 * segment_bytes, low));
-    int rc = client_raise_level(common->socket, LEAT_FEATURE_LEVEL_TOPICS, NULL, explanation,
-                                sizeof(explanation));
-    return rc == LEAT_OK ? CLI_OK : cli_operated(common, rc, explanation);
+    return CLI_OK;
 }
 
 static void warn_without_keeper(const struct cli_common *common)

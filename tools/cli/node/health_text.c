@@ -127,6 +127,8 @@ static const struct {
 } details[HEALTH_PROBLEMS] = {
     [HEALTH_CONFLICT] = {.put = put_conflict},
     [HEALTH_CERTIFICATE] = {.put = put_certificate},
+    [HEALTH_TOO_OLD] = {.text =
+                            ": it runs a release before 0.6.0; install this one, and restart it"},
     [HEALTH_SLOW_DISK] = {.put = put_slow_disk},
     [HEALTH_LATE_LINK] = {.text = ": its round trip has grown"},
     [HEALTH_FLAPPING_LINK] = {.text = ": it fails again and again"},

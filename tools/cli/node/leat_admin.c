@@ -12,7 +12,6 @@
 #include "health/health.h"
 #include "node/node.h"
 #include "service/commands.h"
-#include "common/founding_level.h"
 #include "standby/directory.h"
 
 static const char transfer_help[] =
@@ -60,16 +59,13 @@ static const char fence_help[] =
     "  leat fence orders 7 && leat append --log orders --writer-epoch 7 orders.txt\n";
 
 static const char format_help[] =
-    "usage: leat format --config FILE [--join TOKEN | --feature-level N] [--json]\n"
+    "usage: leat format --config FILE [--join TOKEN] [--json]\n"
     "\n"
     "Creates the data directory of the node that FILE describes. Also creates the other\n"
     "directories that FILE names, if they are missing. Refuses a formatted data directory.\n"
     "\n"
     "  --join TOKEN  format a new node of an existing cluster. leat node add and leat node\n"
     "                replace print the token. Without it, the nodes in FILE found a new cluster.\n"
-    "  --feature-level N\n"
-    "                start a new cluster below the newest level, for programs with an older\n"
-    "                libleat. Give it to every founder. [$LEAT_FEATURE_LEVEL]\n"
     "\n"
     "examples:\n"
     "  leat format --config node1.yaml\n"
@@ -275,28 +271,21 @@ int cli_format(int count, char **arguments)
     struct leat_config config;
     char error[512] = "";
     const char *token = NULL;
-    const char *level = NULL;
-    struct leat_new_cluster founding = {0};
-    const struct cli_option options[] = {{"join", CLI_TEXT, &token, NULL},
-                                         {"feature-level", CLI_TEXT, &level, NULL}};
-    int exit_code = cli_read(&common, options, 2, count, arguments);
+    const struct cli_option options[] = {{"join", CLI_TEXT, &token, NULL}};
+    int exit_code = cli_read(&common, options, 1, count, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count != 0)
         return cli_operands_at_most(&common, 0, "only --config FILE");
     if (!common.config)
         return cli_usage(&common, "--config FILE is missing");
-    if (token && level)
-        return cli_usage(&common, "--feature-level is for a new cluster: omit it with --join");
-    if (!token && cli_founding_level(&common, level, &founding.feature_level) != CLI_OK)
-        return CLI_USAGE;
     if (leat_config_read(common.config, &config, error, sizeof(error)) != LEAT_OK ||
         leat_node_check(&config, common.config, error, sizeof(error)) != LEAT_OK)
         return cli_fail(CLI_USAGE, LEAT_ECONFIG, "%s", error);
     if (!token && (exit_code = format_refuse_standby(&config)) != CLI_OK)
         return exit_code;
     int rc = token ? leat_node_format_join(&config, token, error, sizeof(error))
-                   : leat_node_format(&config, founding, error, sizeof(error));
+                   : leat_node_format(&config, (struct leat_new_cluster){0}, error, sizeof(error));
     if (rc != LEAT_OK)
         return cli_fail(rc == LEAT_ECONFIG ? CLI_USAGE : CLI_FAILED, rc, "%s",
                         error[0] ? error : leat_error_text(rc));

@@ -24,6 +24,7 @@ static const char help[] =
     "\n"
     "  conflict          a banned or removed node runs, or a second cluster has this UUID\n"
     "  certificate       a node is silent because it or this one refuses the other's certificate\n"
+    "  too-old           a node runs a release that this one refuses\n"
     "  down              a node is silent (client nodes and joining nodes are not counted)\n"
     "  disk-full         a node has no space for the next segment of a log\n"
     "  disk-stuck        a write of a node has been in flight for seconds\n"

@@ -10,7 +10,6 @@
 #include "client/catalogue.h"
 #include "client/deadline.h"
 #include "common/leat_view.h"
-#include "base/local/library_level.h"
 
 #define COMMON_USAGE "[--json] [--socket PATH | --config FILE]\n"
 
@@ -58,7 +57,7 @@ static const char prefer_help[] =
     "Lets the nodes of a rack or site lead. Once any rack is preferred, other nodes lead a log "
     "only\n"
     "while none of its replicas in a preferred rack can. Repeat it for each rack. Leaders follow\n"
-    "after placement.balance_after. leat node ls shows the preference. Needs feature level 7.\n"
+    "after placement.balance_after. leat node ls shows the preference.\n"
     "\n"
     "  --rack NAME  a rack from leat node ls\n"
     "  --end        end that rack's preference\n"
@@ -68,15 +67,10 @@ static const char prefer_help[] =
     "  leat node prefer --rack east --end\n";
 
 static const char upgrade_help[] =
-    "usage: leat node upgrade [--level N] [--force] " COMMON_USAGE "\n"
+    "usage: leat node upgrade " COMMON_USAGE "\n"
     "Raises the cluster's feature level, after every node has been restarted with the new "
     "version.\n"
-    "Older versions cannot run in the cluster afterwards. The first command that changes nodes or\n"
-    "placement raises the level too. Refuses while a program is attached whose libleat could not\n"
-    "read the new level.\n"
-    "\n"
-    "  --level N  raise it only to N, for programs with an older libleat\n"
-    "  --force    raise it although such a program is attached; its appends go on, its reads fail\n"
+    "Older versions cannot run in the cluster afterwards.\n"
     "\n"
     "example:\n"
     "  leat node upgrade\n";
@@ -110,10 +104,6 @@ static void ls_put_notes(const cJSON *view, const cJSON *node)
         printf("  disk slow");
     if (cli_view_node(view, cli_json_number(node, "replaces")))
         printf("  replaces %" PRIu64, cli_json_number(node, "replaces"));
-    const cJSON *old = cJSON_GetObjectItemCaseSensitive(node, "old_client");
-    if (old)
-        printf("  process %" PRIu64 " uses libleat %s", cli_json_number(old, "pid"),
-               leat_library_release((uint32_t)cli_json_number(old, "feature_level")));
     putchar('\n');
 }
 
@@ -361,34 +351,18 @@ int cli_node_upgrade(int count, char **arguments)
         .name = "node upgrade", .help = upgrade_help, .changes_catalogue = true};
     char explanation[512] = "";
     uint32_t level = 0;
-    uint64_t wanted = LEAT_FEATURE_LEVEL_MAX;
-    bool is_given = false;
-    bool is_forced = false;
-    const struct cli_option options[] = {{"level", CLI_NUMBER, &wanted, &is_given},
-                                         {"force", CLI_FLAG, &is_forced, NULL}};
-    int exit_code = cli_read(&common, options, 2, count, arguments);
+    int exit_code = cli_read(&common, NULL, 0, count, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count != 0)
         return cli_operands_at_most(&common, 0, "only options");
-    if (wanted < LEAT_FEATURE_LEVEL_TRANSACTIONS || wanted > LEAT_FEATURE_LEVEL_MAX)
-        return cli_usage(&common, "--level %" PRIu64 ": expected %u to %u", wanted,
-                         LEAT_FEATURE_LEVEL_TRANSACTIONS, LEAT_FEATURE_LEVEL_MAX);
-    int rc = client_upgrade(common.socket, (uint32_t)wanted, is_forced, &level, explanation,
-                            sizeof(explanation));
-    if (!is_given && (rc == LEAT_EINVAL || rc == LEAT_EPERM)) /* a lower level may be possible */
-        rc = client_upgrade_up_to(common.socket, LEAT_FEATURE_LEVEL_MAX, is_forced, &level,
-                                  explanation, sizeof(explanation));
+    int rc = leat_cluster_upgrade(common.socket, &level, explanation, sizeof(explanation));
     if (rc != LEAT_OK)
         return cli_changed(&common, rc, explanation);
-    /* Scripts for 0.4.0 ask a new cluster for level 6, and its programs work at level 7 too. */
-    if (is_given && level > wanted && wanted < LEAT_FEATURE_LEVEL_PACKED)
-        return cli_usage(&common,
-                         "--level %" PRIu64 ": the cluster is at level %" PRIu32
-                         ", which is never lowered",
-                         wanted, level);
-    if (explanation[0])
-        cli_warn(&common, "a higher level was refused: %s", explanation);
+    if (level < LEAT_FEATURE_LEVEL_MAX)
+        return cli_fail(
+            CLI_FAILED, LEAT_EINVAL, "node upgrade: the level stays %" PRIu32 ": %s", level,
+            explanation[0] ? explanation : "restart this node with the new version first");
     printf(common.json ? "{\"done\":true,\"feature_level\":%" PRIu32 "}\n"
                        : "the cluster is at feature level %" PRIu32 "\n",
            level);

@@ -107,8 +107,6 @@ static void explain_error(struct append_run *run, const struct cli_common *commo
                  "%s (if a majority lost its memory, records counted as appended may be lost: "
                  "check with leat tail)",
                  error);
-    else if (append_is_keyed(run) && cli_level_advice(run->error)[0])
-        snprintf(text, bytes, "%s%s", error, cli_level_advice(run->error));
     else if (cause || cli_advice(run->error)[0])
         snprintf(text, bytes, cause ? "%s (%s)" : "%s%s", error,
                  cause ? cause : cli_advice(run->error));

@@ -173,10 +173,6 @@ static uint64_t pause_choose(void)
 /* SB1: one log without a row spoils the cut. */
 static int attempt_assess(struct standby_session *session, int rc)
 {
-    if (rc == LEAT_OK && taker.catalogue.feature_level < LEAT_FEATURE_LEVEL_TOPICS)
-        return standby_fail(session->error, LEAT_EVERSION,
-                            "a standby needs feature level %u: run leat node upgrade",
-                            LEAT_FEATURE_LEVEL_TOPICS);
     for (uint32_t i = 0; rc == LEAT_OK && i < taker.cut.count; i++) {
         if (!taker.cut.logs[i].has_row)
             return standby_fail(session->error, LEAT_EAGAIN,

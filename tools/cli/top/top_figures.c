@@ -3,8 +3,8 @@
  * Rates, commit latency and replication lag. See top.h.
  *
  * A log's leader knows all three, and the node asks the other leaders for its status. A rate is the
- * growth of the committed end, which a new leader continues. If the leader does not answer, as one
- * before release 0.5 does not, the node's own replica gives the rate. That is taken only between
+ * growth of the committed end, which a new leader continues. If the leader does not answer,
+ * the node's own replica gives the rate. That is taken only between
  * two moments at which it had all that its leader had committed, so catching up does not count as
  * load.
  */

@@ -98,16 +98,6 @@ int cli_key_separator(const struct cli_common *common, const char **separator)
     return CLI_OK;
 }
 
-const char *cli_level_advice(int error)
-{
-    if (error == LEAT_EPERM)
-        return " (keys and transactions need feature level 3: an operator must run leat node "
-               "upgrade)";
-    if (error == LEAT_EVERSION)
-        return " (keys and transactions need feature level 3: upgrade leatd on every node)";
-    return "";
-}
-
 /* ---- changes ---- */
 
 /* For a long call of the library that is safe to interrupt, and does not watch cli_interrupted. */
@@ -115,15 +105,6 @@ static void end_on_signal(void)
 {
     (void)signal(SIGINT, SIG_DFL);
     (void)signal(SIGTERM, SIG_DFL);
-}
-
-/* Below feature level 4, a change may have reached only some of the topic's logs. */
-static int topic_changed(const struct cli_common *common, int rc, const char *explanation)
-{
-    int exit_code = cli_settled(common, rc, explanation);
-    if (exit_code == CLI_UNKNOWN || rc == LEAT_EAGAIN || rc == LEAT_ENOLEADER)
-        cli_say(exit_code, "%s: the change may be incomplete: run the command again", common->name);
-    return exit_code;
 }
 
 /* Rounded up, so that only 0 gives 0. */
@@ -255,7 +236,7 @@ int cli_topic_create(int count, char **arguments)
     if (exit_code != CLI_OK)
         return exit_code;
     return rc == LEAT_OK ? partitions_show(&common, create.partitions)
-                         : topic_changed(&common, rc, explanation);
+                         : cli_settled(&common, rc, explanation);
 }
 
 /* For a command that writes all settings back. A node that lags would undo the latest change. */
@@ -367,7 +348,7 @@ int cli_topic_configure(int count, char **arguments)
     else if (rc == LEAT_OK)
         (void)snprintf(explanation, sizeof(explanation), "topic %s: retention %s", topic.name,
                        cli_retention_text(&topic.settings, retention));
-    exit_code = topic_changed(&common, rc, explanation);
+    exit_code = cli_settled(&common, rc, explanation);
     return has_local ? cli_tier_conclude(&common, exit_code) : exit_code;
 }
 
@@ -396,7 +377,7 @@ int cli_topic_allow(int count, char **arguments)
     if (rc == LEAT_OK)
         (void)snprintf(explanation, sizeof(explanation), "topic %s has %u grant%s", topic.name,
                        grant_count, grant_count == 1 ? "" : "s");
-    return topic_changed(&common, rc, explanation);
+    return cli_settled(&common, rc, explanation);
 }
 
 int cli_topic_rm(int count, char **arguments)
@@ -418,5 +399,5 @@ int cli_topic_rm(int count, char **arguments)
     int rc = leat_topic_delete(common.socket, topic.name, explanation, sizeof(explanation));
     if (rc == LEAT_OK)
         (void)snprintf(explanation, sizeof(explanation), "topic %s is deleted", topic.name);
-    return topic_changed(&common, rc, explanation);
+    return cli_settled(&common, rc, explanation);
 }

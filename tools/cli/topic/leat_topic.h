@@ -112,8 +112,6 @@ void cli_add_label(cJSON *object, const struct leat_log_label *label);
 
 /* Checks the value of --key-separator, and turns the two characters \t into a tab. */
 int cli_key_separator(const struct cli_common *common, const char **separator);
-/* What to do about an error from raising the feature level, as " (...)", or "". */
-const char *cli_level_advice(int error);
 
 /* ---- leat_log.c ---- */
 

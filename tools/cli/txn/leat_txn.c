@@ -353,8 +353,7 @@ static int fail_commit(const struct txn_job *job, int error, const struct leat_r
                       where, job->conflicts);
     int exit_code = cli_exit_for(error);
     return refuse(exit_code == CLI_UNKNOWN ? CLI_FAILED : exit_code, error, "%s%s%s", where,
-                  leat_error_text(error),
-                  cli_level_advice(error)[0] ? cli_level_advice(error) : cli_advice(error));
+                  leat_error_text(error), cli_advice(error));
 }
 
 static void report_json(const struct txn_job *job, const struct leat_txn_part *parts, int count,

@@ -15,23 +15,17 @@
 #define LEAT_MEMBERS_MAX 7u  /* voters of a log, and founders of a cluster */
 #define LEAT_HOLDERS_MAX 12u /* replicas of a log while it moves */
 
-/* Level 1 writes what release 0.1.0 reads. Level 2 adds CONFIG and CLUSTER frames. Level 3 adds
- * transactions and keys. Level 4 adds labels and TOPIC frames. Level 7 adds runs and preferred
- * racks, and allows a service to take format 2, whose commands only nodes of that level stamp
- * (SV7). Level 8 adds a log's start offset. */
-#define LEAT_FEATURE_LEVEL_FIRST            1u
-#define LEAT_FEATURE_LEVEL_MEMBERSHIP       2u
-#define LEAT_FEATURE_LEVEL_TRANSACTIONS     3u
-#define LEAT_FEATURE_LEVEL_TOPICS           4u
-#define LEAT_FEATURE_LEVEL_SERVICES         5u
-#define LEAT_FEATURE_LEVEL_PACKED           6u
-#define LEAT_FEATURE_LEVEL_CLIENT_NODES     6u
-#define LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2 7u
-#define LEAT_FEATURE_LEVEL_PREFERRED_RACKS  7u
-#define LEAT_FEATURE_LEVEL_STAND_INS        7u
-#define LEAT_FEATURE_LEVEL_INVOKE           7u
-#define LEAT_FEATURE_LEVEL_START_OFFSET     8u
-#define LEAT_FEATURE_LEVEL_MAX              8u
+/* Log 0 is replayed with the rules of its level. It begins at level 1, and docs/internals/format.md
+ * says what each later one adds. A node serves only from the floor on, which is the newest level of
+ * the previous release. */
+#define LEAT_FEATURE_LEVEL_FIRST           1u
+#define LEAT_FEATURE_LEVEL_MEMBERSHIP      2u
+#define LEAT_FEATURE_LEVEL_TOPICS          4u
+#define LEAT_FEATURE_LEVEL_CLIENT_NODES    6u
+#define LEAT_FEATURE_LEVEL_PREFERRED_RACKS 7u
+#define LEAT_FEATURE_LEVEL_FLOOR           7u
+#define LEAT_FEATURE_LEVEL_START_OFFSET    8u
+#define LEAT_FEATURE_LEVEL_MAX             8u
 
 /* A replica's name is the placement version that added it (MB6). A mirror is a copy for the clients
  * of one node: it follows the leader, never votes, and is in no configuration. */
@@ -147,7 +141,8 @@ _Static_assert(sizeof(struct leat_placement_row) == 112, "no padding");
 
 enum leat_cluster_operation {
     /* Of operators. Each raises the feature level to 2 first if that is necessary. */
-    /* version: the level, or 0 for level 3 -> the level. Any user may ask if it is reached. */
+    /* version: the level, or a lower one for the floor -> the level. Any user may ask if it is
+       reached. */
     LEAT_CLUSTER_UPGRADE = 1,
     /* node: address, rack, worker_count, flags, replaces; node_id, or 0 for the next -> its id */
     LEAT_CLUSTER_ADD = 2,
@@ -183,9 +178,8 @@ _Static_assert(sizeof(struct leat_cluster_request) == 240, "no padding");
 /* The level that an UPGRADE asks for. */
 static inline uint32_t leat_upgrade_level(const struct leat_cluster_request *request)
 {
-    return request->version < LEAT_FEATURE_LEVEL_TOPICS ? LEAT_FEATURE_LEVEL_TRANSACTIONS
-           : request->version < LEAT_FEATURE_LEVEL_MAX  ? request->version
-                                                        : LEAT_FEATURE_LEVEL_MAX;
+    return request->version < LEAT_FEATURE_LEVEL_MAX ? LEAT_FEATURE_LEVEL_FLOOR
+                                                     : LEAT_FEATURE_LEVEL_MAX;
 }
 
 /* Checks of what was read from a disk or the network (base/layout/membership.c). */

@@ -20,15 +20,18 @@
 #define LEAT_CONTROL_VERSION        4u /* of rings and frames too */
 #define LEAT_CONTROL_TEXT_BYTES_MAX (48u << 10)
 
-#define LEAT_CONTROL_CHAINS 1u /* every node of the cluster knows LEAT_RING_CHAINED */
+#define LEAT_CONTROL_CHAINS                                                                        \
+    1u /* libleat 0.6 sends a chain without waiting only if it gets this                           \
+        */
 
 enum leat_control_kind {
-    LEAT_CONTROL_ATTACH = 1,   /* client, ring_bytes, completion_count, log_id: rings served by
+    LEAT_CONTROL_ATTACH = 1,   /* position: the highest feature level that the library reads;
+                                  client, ring_bytes, completion_count, log_id: rings served by
                                   the worker that hosts that log (id modulo worker count) -> 2
                                   descriptors: client region, node region; position: the node's
                                   worker count; to be followed by READY */
     LEAT_CONTROL_LOG = 2,      /* log_id -> descriptor of the arena file, read-only; position:
-                                  LEAT_CONTROL_CHAINS or 0 */
+                                  LEAT_CONTROL_CHAINS */
     LEAT_CONTROL_SEGMENT = 3,  /* log_id, position -> descriptor of the sealed segment that holds
                                   position; LEAT_EAGAIN: not sealed, LEAT_ETRIMMED. node_id
                                   LEAT_CONTROL_DOUBT: what it holds there does not verify -> the
@@ -39,21 +42,20 @@ enum leat_control_kind {
     LEAT_CONTROL_TRANSFER = 5, /* log_id, node_id (0: any) */
     LEAT_CONTROL_AMNESIA_ACCEPT = 6, /* log_id */
     LEAT_CONTROL_TRIM = 7,           /* log_id, position: at most, rounded down to a segment */
-    LEAT_CONTROL_READY = 8,   /* the client has mapped its region: the node seals it against new
-                                 writable mappings and holes, and only then looks into it ->
- offset: sessions.expire in nanoseconds. With position LEAT_CONTROL_DOORBELLS, the node adds 2
- descriptors: the worker's doorbell and the client's (base/local/ring.h) */
-    LEAT_CONTROL_CHANGE = 9,  /* change -> position: the log's id. Done when this node has applied
-                                 it; a request repeated under the same uuid is the same */
-    LEAT_CONTROL_INDEX = 10,  /* log_id, position -> descriptor of the sparse index of the sealed
-                                 segment that holds position; LEAT_EAGAIN: none yet */
-    LEAT_CONTROL_TAIL = 11,   /* log_id, node_id: enum leat_level -> position, offset: where the log
-                                 ends, linearizable */
-    LEAT_CONTROL_LOGS = 12,   /* -> descriptor of a sealed memfd: `position` many struct
-                                 leat_catalogue_row. offset: the feature level. From level 4
-                                 on, as many labels follow, and then the titles */
-    LEAT_CONTROL_EVENTS = 13, /* attached; log_id 0 -> an eventfd that becomes readable when results
-                                 are there (base/local/ring.h); else: also when this log moved */
+    LEAT_CONTROL_READY = 8,  /* the client has mapped its region: the node seals it against new
+                                writable mappings and holes, and only then looks into it ->
+offset: sessions.expire in nanoseconds. With position LEAT_CONTROL_DOORBELLS, the node adds 2
+descriptors: the worker's doorbell and the client's (base/local/ring.h) */
+    LEAT_CONTROL_CHANGE = 9, /* change -> position: the log's id. Done when this node has applied
+                                it; a request repeated under the same uuid is the same */
+    LEAT_CONTROL_INDEX = 10, /* log_id, position -> descriptor of the sparse index of the sealed
+                                segment that holds position; LEAT_EAGAIN: none yet */
+    LEAT_CONTROL_TAIL = 11,  /* log_id, node_id: enum leat_level -> position, offset: where the log
+                                ends, linearizable */
+    LEAT_CONTROL_LOGS = 12,  /* -> descriptor of a sealed memfd: `position` many struct
+                                leat_catalogue_row. offset: the feature level. From the floor
+                                on, as many labels follow, and then the titles */
+    LEAT_CONTROL_UNUSED = 13,
     LEAT_CONTROL_DAMAGE_ACCEPT = 14, /* log_id */
     LEAT_CONTROL_SESSION_CLOSE = 15, /* log_id, client */
     LEAT_CONTROL_CLUSTER = 16,       /* a struct leat_control_cluster; change.request names it ->
@@ -87,8 +89,7 @@ enum leat_extension_step {
 #define LEAT_CONTROL_STATUS_ONE 1u
 #define LEAT_CONTROL_STATUS_CLUSTER                                                                \
     2u /* as STATUS's position: the nodes, and where each log lives */
-/* Likewise: the status, and the figures of the logs that other nodes lead. A node before release
- * 0.5 leaves those out. */
+/* Likewise: the status, and the figures of the logs that other nodes lead. */
 #define LEAT_CONTROL_STATUS_LEADERS 3u
 /* As TAIL's position: a node without a copy of the log creates none, and only says whether the log
  * has a leader. */
@@ -101,16 +102,13 @@ enum leat_extension_step {
 #define LEAT_CONTROL_HELD 1u
 /* As LOG's node_id: the client is about to refuse an append, unless the grants have changed. */
 #define LEAT_CONTROL_TO_APPEND 1u
-/* As LOG's position: the client reads a segment's file no further than the `offset` of SEGMENT's
- * reply. That is 0 for a sealed segment (LG3). */
+/* A node of 0.6.0 takes a library for an old one without these: as LOG's position and ring_bytes,
+ * and as the node_id of a request that changes the catalogue. */
 #define LEAT_CONTROL_READS_ACTIVE 1u
-/* As LOG's ring_bytes: the client reads a folded arena (LG8). */
 #define LEAT_CONTROL_READS_FOLDED 2u
+#define LEAT_CONTROL_KNOWS_INVOKE 1u
 /* As LOG's completion_count: the client asks again when it finds LEAT_ARENA_REPLACED (H4). */
 #define LEAT_CONTROL_FOLLOWS_ARENA 1u
-/* As the node_id of a request that changes the catalogue: a grant without a verb means `invoke`.
- * From an older library it is its caller's mistake. */
-#define LEAT_CONTROL_KNOWS_INVOKE 1u
 
 struct leat_control_request {
     uint32_t magic;

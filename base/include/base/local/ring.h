@@ -28,17 +28,13 @@
  * there.
  *
  * An OWN record is like a FENCE, for the log's owner epoch. The high bits of a record's kind are
- * its traits. Both need feature level 4.
+ * its traits.
  *
- * A client without doorbells that waits for its descriptor (LEAT_CONTROL_EVENTS) stores `armed`, a
- * value other than `signaled`; the node's control thread looks every millisecond, and when there is
- * something to be seen makes the descriptor readable and then sets `signaled` to it.
- *
- * A node gives a client that asks for them (LEAT_CONTROL_DOORBELLS) two doorbells, which replace
- * `armed` (docs/adr/0113-doorbells.md). Each sleeper stores a ticket and checks for work once more.
+ * A node gives a client that asks for them (LEAT_CONTROL_DOORBELLS) two doorbells
+ * (docs/adr/0113-doorbells.md). Each sleeper stores a ticket and checks for work once more.
  * Each waker publishes its work and then loads the ticket. Both have a full fence between the two
  * steps, so at least one sees the other. A worker that polls has no ticket, and says so in
- * `worker_polls`. Such a node of release 0.5 or older gives no doorbells.
+ * `worker_polls`.
  *
  *   the worker sleeps: `worker_sleeps` is its ticket. The client writes to an eventfd, once for
  *     each ticket.
@@ -47,8 +43,7 @@
  *
  * A client that has doorbells may say in `burst` that more durable appends follow at once. It still
  * stores `tail` and loads the ticket after each. The worker may leave such records in the ring for
- * a moment (node/request/bursts.c). Only then does its ticket say that they need no doorbell, so
- * a node that does not know `burst` is woken for each as before.
+ * a moment (node/request/bursts.c). Only then does its ticket say that they need no doorbell.
  *
  * The client region of a ring on demand ends after LEAT_RING_RESIDENT_BYTES of records. A third
  * memfd, the extension, holds the rest while the client wants it (LEAT_CONTROL_EXTENSION). Without
@@ -85,10 +80,10 @@ struct leat_ring_word {
 struct leat_ring_client {
     struct leat_ring_word tail;            /* release by client; acquire by node */
     struct leat_ring_word completion_head; /* completions taken; release by client */
-    struct leat_ring_word armed;           /* EVENTS: asks to be woken; release by client */
-    struct leat_ring_word sleeps;          /* doorbells: the client's ticket */
-    struct leat_ring_word follows;         /* doorbells: leat_ring_log_bit() of each log */
-    struct leat_ring_word burst;           /* doorbells: where its burst began, plus 1; 0: none */
+    struct leat_ring_word unused;
+    struct leat_ring_word sleeps;  /* doorbells: the client's ticket */
+    struct leat_ring_word follows; /* doorbells: leat_ring_log_bit() of each log */
+    struct leat_ring_word burst;   /* doorbells: where its burst began, plus 1; 0: none */
 };
 
 /* Logs whose ids are equal modulo 64 share a bit. That costs only needless wake-ups. */
@@ -114,8 +109,8 @@ struct leat_ring_node {
     struct leat_ring_word head;            /* record bytes given back; release by node */
     struct leat_ring_word completion_tail; /* release by node; acquire by client */
     struct leat_ring_word closed;          /* a negative enum leat_error: the node let go */
-    struct leat_ring_word signaled;        /* `armed` as it was when the client was woken last */
-    struct leat_node_lineage lineage;      /* written before the answer to READY */
+    struct leat_ring_word unused;
+    struct leat_node_lineage lineage; /* written before the answer to READY */
     uint8_t padding[128 - sizeof(struct leat_node_lineage) % 128];
     struct leat_ring_word worker_sleeps; /* doorbells: its ticket; 0: it is awake */
     struct leat_ring_word woken;         /* doorbells: the client's last ticket that was served */
@@ -133,7 +128,7 @@ enum leat_ring_kind {
     LEAT_RING_RESTORED = 7,
     LEAT_RING_PART = 8,
     LEAT_RING_OWN = 9,
-    LEAT_RING_RESTORED_BATCH = 10, /* RESTORED, with the payload of a BATCH; feature level 6 */
+    LEAT_RING_RESTORED_BATCH = 10, /* RESTORED, with the payload of a BATCH */
 };
 
 #define LEAT_RING_KIND_MASK 15u
@@ -165,7 +160,7 @@ enum leat_ring_flag {
 };
 
 /* In the condition of an APPEND or a BATCH: also only if the session's previous append stored the
- * log's last record. A leader of release 0.3 sees a wrong offset, and refuses. */
+ * log's last record. */
 #define LEAT_RING_CHAINED (1ull << 63)
 
 static inline bool leat_ring_traits_are_legal(unsigned kind, unsigned traits, unsigned flags)
