@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The last release's programs build and run unchanged on today's nodes and libraries (TAP).
 
-Usage: test_released.py LANGUAGE kept|upgraded
+Usage: test_released.py LANGUAGE kept|upgraded [WORD...]
 
 The programs use their release's binding or headers, or are compiled against today's. They are its examples, the first
 program of the language's page, and the drivers of its scenarios. C's also include C++, the guide and the tutorial."""
@@ -15,7 +15,7 @@ import sys
 from pathlib import Path
 
 import binding
-from binding import BUILD, ROOT, cached, check, lack, library_environment, run, running_cluster, same, tap
+from binding import BUILD, ROOT, SMALL, cached, check, lack, library_environment, run, running_cluster, same, tap
 
 sys.path.insert(0, str(ROOT / "tests/apps/service"))
 import rig  # noqa: E402
@@ -26,6 +26,7 @@ PROGRAMS = {"go": ["examples", "internal"], "python": ["examples", "tests"], "ru
 # Where a binding's build finds the program of its page.
 HELLO = {"go": "internal/hello/main.go", "java": "examples/Hello.java", "python": "hello.py",
          "rust": "examples/hello.rs"}
+CORRECTED = 's/"read", 99)/"read", 10)/'  # an offset beyond the end is an error
 HEADERS = "include", "service/include"
 
 
@@ -41,7 +42,11 @@ def unpack(folder, *paths):
 @functools.cache
 def released():
     paths = [*HEADERS, "docs", "examples", "tests/apps/service", "tests/bindings"]
-    return cached(f"files-{RELEASE}", paths, lambda folder: unpack(folder, *paths))
+
+    def make(folder):
+        unpack(folder, *paths)
+        run("sed", "-i", CORRECTED, folder / "tests/bindings/scenarios.py")
+    return cached(f"files-{RELEASE}", [*paths, CORRECTED], make)
 
 
 def first_program(language):
@@ -100,7 +105,7 @@ def the_examples_in_c_and_cpp_run(cluster, programs):
     same(shell("leat log create counter >/dev/null; counter counter 5 7"), "12\n", "the total")
     shell("leat log create ann; echo 100 | leat append --log ann; leat log create bob; bank ann bob 30")
     same(shell("leat tail bob -n 1").strip(), "30", "the balance")
-    shell("leat topic create words; leat topic create loud; echo word | leat append --topic words")
+    shell("for t in words loud; do leat topic create $t --partitions 2; done; echo word | leat append --topic words")
     rig.Service(cluster, name="seats").do("create", "--segment", "4MiB")
     for words in ("exactly_once", "words", "loud", "shouter"), ("seats", "serve"):
         cluster.helpers.append(subprocess.Popen([programs / words[0], *words[1:]], env=variables))
@@ -134,20 +139,21 @@ def released_module(name):
     return importlib.import_module(name)
 
 
-def scenarios_of_logs(language, programs):
+def scenarios_of_logs(language, programs, clusters):
+    """They share a cluster of their own, which ends with `clusters`."""
     scenarios = released_module("scenarios")
     scenarios.built = lambda _: programs
     of_source = scenarios.its_linters_pass, scenarios.its_released_interface_is_kept, scenarios.its_own_tests_pass
-    spares = []
+    spares, cluster = [], functools.cache(lambda: clusters.enter_context(running_cluster(**SMALL)))
 
-    def play(test, cluster):
-        test(stage := scenarios.Stage(language, cluster, spares))
+    def play(test, _):
+        test(stage := scenarios.Stage(language, cluster(), spares))
         stage.pass_on()
     return [(test, functools.partial(play, test)) for test in scenarios.SHORT if test not in of_source]
 
 
 def main():
-    if len(sys.argv) != 3 or sys.argv[2] not in ("kept", "upgraded"):
+    if len(sys.argv) < 3 or sys.argv[2] not in ("kept", "upgraded"):
         sys.exit(__doc__)
     language, is_upgraded = sys.argv[1], sys.argv[2] == "upgraded"
     if lacking := (language != "c" and lack(language)) or lack_of_release():
@@ -159,8 +165,10 @@ def main():
         tests += [(test := the_program_of_its_page_runs, functools.partial(test, language, programs=programs))]
     tests += [(test, lambda cluster, test=test: test(cluster, programs / "tally")) for test in (
         *services.SHORT, services.a_caller_hears_of_its_connection_and_its_end, an_operator_closes_its_session)]
-    tests += scenarios_of_logs(language, programs) if language != "c" else []
-    with running_cluster(**rig.nodes()) as cluster:
+    clusters = contextlib.ExitStack()
+    tests += scenarios_of_logs(language, programs, clusters) if language != "c" else []
+    tests = [row for row in tests if any(word in row[0].__name__ for word in sys.argv[3:] or [""])]
+    with running_cluster(**rig.nodes()) as cluster, clusters:
         return tap.run_tests([(test.__name__.replace("_", " "), play) for test, play in tests],
                              lambda: contextlib.nullcontext(cluster))
 
