@@ -12,15 +12,16 @@ from fixtures import (HERE, PREVIOUS, digest, leat, messages, raised, read_log, 
 import members
 import standby_data
 import test_owners as owners
-from cluster import Cluster, Node, check, run_tests, slow
+from cluster import Cluster, Node, check, run_tests, slow, wait_for
 from objects import Keeper, Store
 from test_backup import records as restored_records
 from test_backup_cut import completions_restore
+from test_recover import lose, recover_all
 from test_tiering import dropped
 from test_topics import numbers_of, produce
 
 RELEASES = stored("clean.json", 7)
-JOURNAL_BYTES = 32 << 20
+FLOOR, JOURNAL_BYTES = 7, 32 << 20
 
 
 def check_records(node, log, expected, level):
@@ -50,23 +51,68 @@ def start(cluster):
     return cluster.nodes
 
 
-def opens(archive, manifest, arenas, cluster):
+def check_catalogue(node, recorded):
+    """The raise gives each log a preferred leader, and log 0 its own replication factor."""
+    catalogue, ids = leat(node, "log", "ls")[0]["logs"], [each.id for each in node.cluster.nodes]
+    for old, new in zip(recorded, catalogue, strict=True):
+        derived = ["preferred_leader", *["replication_factor"] * (old["log"] == 0)]
+        expected = old | {"replicas": ids, "target": ids} | {key: new[key] for key in derived}
+        check(expected.items() <= new.items(), f"{new} is not {expected}")
+
+
+def all_start(cluster):
+    for node in cluster.nodes:
+        node.start()
+
+
+def one_is_absent(cluster):
+    cluster.nodes[1].start()
+    cluster.nodes[2].start()
+
+
+def killed_during_the_raise(cluster):
+    """Two nodes run in turns, so the leader's raise waits for the other when both are killed. That leader then
+    stays away."""
+    def take_turns():
+        for node in pair:
+            node.go_on()
+            node.answer()
+            node.pause()
+            if node.says("raising the feature level"):
+                return node
+        return None
+    *pair, third = cluster.nodes
+    for node in pair:
+        node.start()
+        node.answer()
+        node.pause()
+    leader = wait_for(take_turns, "the raise to begin", 60)
+    for node in pair:
+        node.kill()
+    for node in *pair, third:
+        if node is not leader:
+            node.start()
+
+
+def one_survives(cluster):
+    lose(cluster, 2, 3)
+    recover_all(cluster.nodes, "2,3")
+
+
+def opens(archive, manifest, arenas, begin, cluster):
+    """`begin` starts some nodes, which must serve without an operator. The others follow at the end."""
     unpack(cluster, archive, arenas)
     verify("verify", "--digest", *(node.data for node in cluster.nodes))
     if arenas:
         set_boot_id(cluster, os.environ["LEAT_BOOT_ID_PRELOAD"])
-    for node in cluster.nodes:
-        node.start()
-    for node in cluster.nodes:
-        node.answer()
-    for node in cluster.nodes:
+    begin(cluster)
+    for node in cluster.running():
+        check(members.view(raised(node))["feature_level"] == FLOOR, "the cluster cannot return to the previous release")
         leat(node, "tail-position", 0)
-        catalogue = leat(node, "log", "ls")[0]["logs"]
-        check(len(catalogue) == len(manifest["catalogue"]) and
-              all(old.items() <= new.items() for old, new in zip(manifest["catalogue"], catalogue)), f"{catalogue}")
-    first = cluster.nodes[0]
+        check_catalogue(node, manifest["catalogue"])
+    first, level = cluster.running()[0], "replicated" if arenas else "durable"
     for log, expected in manifest["logs"].items():
-        ends = {check_records(node, log, expected, "replicated" if arenas else "durable") for node in cluster.nodes}
+        ends = {check_records(node, log, expected, level) for node in cluster.running()}
         check(len(ends) == 1, f"log {log} ends at {ends}")
         end, epoch = ends.pop(), expected["epoch"]
         if epoch:
@@ -76,7 +122,13 @@ def opens(archive, manifest, arenas, cluster):
              data=records(log, end, end + 1))
     created, = leat(first, "log", "create", "new", "--segment", "1MiB")
     check(created["log"] == manifest["last_log"] + 1, f"a deleted log's id is used again: {created}")
+    leat(first, "append", "--log", "new", "--key", "k", data=b"keyed\n")
     for node in cluster.nodes:
+        if node.process is None:
+            node.start()
+    for node in cluster.nodes:
+        members.healthy(node)
+        check([row["key"] for row in read_log(node, "new")] == ["k"], f"node {node.id} lacks the keyed record")
         check(not any(log["damaged"] for log in node.answer()["logs"]), f"node {node.id} found damage")
     cluster.level()
     cluster.verify_digests()
@@ -386,16 +438,24 @@ def arena4_opens(cluster: Cluster) -> None:
         check(digest(old) == recorded and new["data"] == "new\n", f"log {log} has other records")
 
 
-def case(release, name, arenas, title):
-    manifest = json.loads((release / f"{name}.json").read_text(encoding="utf-8"))
-    test = partial(opens, release / f"{name}.tar.xz", manifest, arenas)
-    is_short = title == ("stopped cleanly" if release.name == "b7d519a" else "killed, with its arenas")
-    return slow(f"{release.name}, {title}", not is_short), test, manifest["settings"]
+def cases(release):
+    """The short run opens each release once, and in each way once."""
+    for name, arenas, begin, title, short in (
+            ("clean", False, all_start, "stopped cleanly", RELEASES[:1]),
+            ("killed", False, all_start, "killed, without its arenas", ()),
+            ("killed", True, all_start, "killed, with its arenas", RELEASES[4:]),
+            ("clean", False, one_is_absent, "with one node absent", ()),
+            ("killed", True, one_is_absent, "killed, with one node absent", RELEASES[1:2]),
+            ("clean", False, killed_during_the_raise, "killed during the raise", RELEASES[2:3]),
+            ("clean", False, one_survives, "recovered from one node", RELEASES[3:4])):
+        if begin is killed_during_the_raise and release not in RELEASES[:6]:
+            continue  # from 0.6.0 on, a release's cluster has the floor
+        manifest = json.loads((release / f"{name}.json").read_text(encoding="utf-8"))
+        yield (slow(f"{release.name}, {title}", release not in short),
+               partial(opens, release / f"{name}.tar.xz", manifest, arenas, begin), manifest["settings"])
 
 
-sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
-    ("clean", False, "stopped cleanly"), ("killed", False, "killed, without its arenas"),
-    ("killed", True, "killed, with its arenas"))] + [
+sys.exit(run_tests([case for release in RELEASES for case in cases(release)] + [
     *((slow(f"{release.name} replaces a node"), partial(replaces_a_node, release), members.settings())
       for release in RELEASES),
     *((slow(f"{release.name} loses power with a full journal"), partial(wrapped_journal_opens, release), {"count": 0})
