@@ -26,7 +26,9 @@ PROGRAMS = {"go": ["examples", "internal"], "python": ["examples", "tests"], "ru
 # Where a binding's build finds the program of its page.
 HELLO = {"go": "internal/hello/main.go", "java": "examples/Hello.java", "python": "hello.py",
          "rust": "examples/hello.rs"}
-CORRECTED = 's/"read", 99)/"read", 10)/'  # an offset beyond the end is an error
+# For sed, with the reason.
+CORRECTED = {"scenarios.py": 's/"read", 99)/"read", 10)/',  # an offset beyond the end is an error
+             "test_services.py": '/"--format", 1/,/both("stop")/c\\    both("close")'}  # format 1 cannot be created
 HEADERS = "include", "service/include"
 
 
@@ -45,8 +47,9 @@ def released():
 
     def make(folder):
         unpack(folder, *paths)
-        run("sed", "-i", CORRECTED, folder / "tests/bindings/scenarios.py")
-    return cached(f"files-{RELEASE}", [*paths, CORRECTED], make)
+        for name, script in CORRECTED.items():
+            run("sed", "-i", script, folder / "tests/bindings" / name)
+    return cached(f"files-{RELEASE}", [*paths, *CORRECTED.values()], make)
 
 
 def first_program(language):
