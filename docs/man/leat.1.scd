@@ -385,7 +385,7 @@ service-operations.md has the procedures.
 
 *service allow* _NAME_ _GRANT_...
 	As *log allow*, with the rights *invoke*, *call*, *read* and *serve*. *invoke* allows only
-	calls and queries through leat-grpc, and needs feature level 7. For more than 32 users, allow a
+	calls and queries through leat-grpc. For more than 32 users, allow a
 	group, or every login of the gateways with *everyone:invoke*.
 
 *service ls* [*--names*]

@@ -16,7 +16,7 @@ bool history_check(struct proxy *proxy)
     if (info.history != 0 && info.history != proxy->history && proxy->error == LEAT_OK)
         proxy->error = LEAT_EROLLBACK;
     proxy->has_seen_history |= info.history != 0;
-    /* A node that has just started publishes no history, and one of 0.5.0 never does. */
+    /* A node that has just started publishes no history. */
     return info.history == proxy->history || !proxy->has_seen_history;
 }
 

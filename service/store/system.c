@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 /* Beside a polling node, a busy loop looks itself. That spares the worker a system call for each
- * wake-up, and one of release 0.5 signals the descriptor only every millisecond. */
+ * wake-up. */
 #define POLLED_SPIN_NS (MILLISECOND / 2)
 #define POLLED_NAP_NS  (MILLISECOND / 20)
 #define POLLED_BUSY_NS (50 * MILLISECOND)

@@ -273,7 +273,7 @@ def founding_record_opens(cluster: Cluster) -> None:
     unpack_nodes(cluster, "founding")
     node, = start(cluster)
     node.answer()
-    members.until(lambda: members.view(node)["feature_level"] == 7, "the floor, above the level that it was formatted for")
+    members.until(lambda: members.view(node)["feature_level"] == 7, "the floor, above its own level")
 
 
 def check_format11(node, manifest, owner_epoch=0):

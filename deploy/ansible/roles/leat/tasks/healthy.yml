@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# leat health accepts a replica that lags by a few seconds. That of release 0.2.0, which upgrade.yml
-# meets, accepts any lag. leat tail-position returns when this node's replica has caught up.
+# leat health accepts a replica that lags by a few seconds.
+# leat tail-position returns when this node's replica has caught up.
 # The pipe needs no pipefail, because Python fails without the JSON.
 - name: Wait until the cluster is healthy and this node has caught up # noqa: risky-shell-pipe
   ansible.builtin.shell: |
