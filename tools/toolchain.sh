@@ -73,12 +73,12 @@ conda_install() {
 
 # conda's GCC is made for conda's libraries. This makes it build against Debian's, and leave no path in a C program.
 adapt_gcc() {
-  local real=$own/bin/x86_64-conda-linux-gnu target=x86_64-linux-gnu specs=("$own"/lib/gcc/*/*/specs) tool flags
+  local real=$own/bin/x86_64-conda-linux-gnu specs=("$own"/lib/gcc/*/*/specs) tool flags
   sed -i 's/ %{!static:-rpath [^}]*}//' "${specs[0]}"
   rm -f "$own"/lib/libz*.so
   for tool in gcc-ar gcc-nm gcc-ranlib; do ln -s "$real-$tool" "$own/bin/$tool"; done
   for tool in c++ g++ cc gcc; do
-    flags=(--sysroot=/ -idirafter "/usr/include/$target" "-B/usr/lib/$target")
+    flags=(--sysroot=/ -B/usr/lib/x86_64-linux-gnu)
     [[ $tool != *++ ]] || flags+=("-Wl,-rpath,${specs[0]%/*}") # Debian's libstdc++ is too old
     printf '#!/bin/sh\nexec %s"$@"\n' "$(printf '%q ' "$real-$tool" "${flags[@]}")" >"$own/bin/$tool"
     chmod +x "$own/bin/$tool"
