@@ -60,7 +60,7 @@ static bool request_admit(struct stream *stream)
 
 void requests_serve(void)
 {
-    static void (*const methods[METHOD_COUNT])(struct stream * stream) = {
+    static void (*const methods[METHOD_COUNT])(struct stream *stream) = {
         [METHOD_CALL] = call_serve,
         [METHOD_QUERY] = query_serve,
         [METHOD_SESSION] = session_stream_serve,

@@ -273,7 +273,7 @@ void stream_send(struct stream *stream, const ProtobufCMessage *message)
 
 void stream_release(struct stream *stream)
 {
-    void (*release)(struct stream * stream) = stream->release;
+    void (*release)(struct stream *stream) = stream->release;
     stream->release = stream->drained = NULL;
     if (release)
         release(stream);

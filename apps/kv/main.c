@@ -7,8 +7,8 @@
 
 #include "server/kv.h"
 
-#define TICK_MS      20u   /* between two records that only advance the time */
-#define WRITE_MS     2500u /* go-redis sends a command again after 3 or 5 s, and redis-py after 5 s */
+#define TICK_MS  20u   /* between two records that only advance the time */
+#define WRITE_MS 2500u /* go-redis sends a command again after 3 or 5 s, and redis-py after 5 s */
 #define OUTPUT_BYTES (64u << 20)
 #define AHEAD_BYTES  (256u << 20)
 

@@ -7,9 +7,7 @@
 #include "base/layout/keyed.h"
 
 #define FIELD(name, flags)                                                                         \
-    {                                                                                              \
-        offsetof(struct leat_stamp, name), sizeof((struct leat_stamp){0}.name), flags              \
-    }
+    {offsetof(struct leat_stamp, name), sizeof((struct leat_stamp){0}.name), flags}
 
 /* In the stored order, each with the flags that name it. */
 static const struct field {

@@ -45,30 +45,13 @@ enum { AT_TYPE = 12, AT_IP_TARGET = 30, AT_ARP_TARGET = 38 };
 /* The instructions that jumps and the relocation refer to. */
 enum { LINE_UNTAGGED = 12, LINE_ARP = 16, LINE_COMPARE = 18, LINE_MAP = 20, LINE_EXIT = 23 };
 
-#define LOAD(size, to, from, at)                                                                   \
-    {                                                                                              \
-        BPF_LDX | BPF_MEM | (size), to, from, at, 0                                                \
-    }
-#define SET(to, value)                                                                             \
-    {                                                                                              \
-        BPF_ALU64 | BPF_MOV | BPF_K, to, 0, 0, value                                               \
-    }
-#define COPY(to, from)                                                                             \
-    {                                                                                              \
-        BPF_ALU64 | BPF_MOV | BPF_X, to, from, 0, 0                                                \
-    }
-#define ADD(to, value)                                                                             \
-    {                                                                                              \
-        BPF_ALU64 | BPF_ADD | BPF_K, to, 0, 0, value                                               \
-    }
+#define LOAD(size, to, from, at) {BPF_LDX | BPF_MEM | (size), to, from, at, 0}
+#define SET(to, value)           {BPF_ALU64 | BPF_MOV | BPF_K, to, 0, 0, value}
+#define COPY(to, from)           {BPF_ALU64 | BPF_MOV | BPF_X, to, from, 0, 0}
+#define ADD(to, value)           {BPF_ALU64 | BPF_ADD | BPF_K, to, 0, 0, value}
 #define IF_NOT(line, what, value, target)                                                          \
-    {                                                                                              \
-        BPF_JMP32 | BPF_JNE | BPF_K, what, 0, (target) - (line)-1, (int32_t)(value)                \
-    }
-#define IF_SHORT(line)                                                                             \
-    {                                                                                              \
-        BPF_JMP | BPF_JGT | BPF_X, VALUE, END, LINE_EXIT - (line)-1, 0                             \
-    }
+    {BPF_JMP32 | BPF_JNE | BPF_K, what, 0, (target) - (line) - 1, (int32_t)(value)}
+#define IF_SHORT(line) {BPF_JMP | BPF_JGT | BPF_X, VALUE, END, LINE_EXIT - (line) - 1, 0}
 
 enum {
     SECTION_NAMES = 1,

@@ -20,8 +20,8 @@
 #define PATH_BYTES       (LEAT_CONFIG_TEXT_BYTES + 64u)
 #define ARENAS_PER_CHECK 512u
 #define LINE_BYTES       900u
-#define FILES_MAX        (LEAT_WORKERS_MAX + LEAT_MEMBERS_MAX + 1) /* locks, memif sockets, identity */
-#define ARENAS_MAX       (2 * LEAT_LOGS_MAX) /* logs that are being deleted and their successors */
+#define FILES_MAX  (LEAT_WORKERS_MAX + LEAT_MEMBERS_MAX + 1) /* locks, memif sockets, identity */
+#define ARENAS_MAX (2 * LEAT_LOGS_MAX) /* logs that are being deleted and their successors */
 
 enum file_kind { FILE_ARENA, FILE_MEMIF, FILE_LOCK, FILE_IDENTITY };
 

@@ -26,9 +26,9 @@
 #include "query/asker.h"
 #include "remote/remote.h"
 
-#define COARSE_LAG_NS (10 * MILLISECOND)     /* so that no call ends early */
-#define HOLD_NS       (8 * MILLISECOND / 10) /* that a call waits for others, before a thread wakes */
-#define BURST         SERVICE_LIMIT(32u, 2u) /* unanswered calls or queries that leave one by one */
+#define COARSE_LAG_NS (10 * MILLISECOND) /* so that no call ends early */
+#define HOLD_NS (8 * MILLISECOND / 10)   /* that a call waits for others, before a thread wakes */
+#define BURST   SERVICE_LIMIT(32u, 2u)   /* unanswered calls or queries that leave one by one */
 /* Of replies that the program has not taken. Above it, they wait where they are. */
 #define INBOX_BYTES   SERVICE_LIMIT(16u << 20, 512u)
 #define SESSION_BYTES SERVICE_LIMIT(256u << 10, 256u) /* the same for one of many sessions */
@@ -41,7 +41,7 @@ struct caller_session {
     union {
         struct proxy_session *local;
         struct remote_session *remote;
-    };              /* until it is closed */
+    }; /* until it is closed */
     int64_t handle; /* its remainder by CALLER_SLOTS is its slot */
     uint64_t context;
     enum caller_state state;

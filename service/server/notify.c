@@ -124,7 +124,7 @@ void notify_take(struct leat_server *server, const struct leat_input *input)
     told.is_ready |= becomes_ready;
     send_status(becomes_ready ? READY : "", roles[told.role],
                 told.role == LEAT_SERVER_HALTED ? told.reason
-                : told.is_connected             ? ""
+                : told.is_connected ? ""
                                     : "the node is down, or the commands have no leader");
 }
 

@@ -334,7 +334,7 @@ static int stop(void **state)
 
 #define TEST(test, kind)                                                                           \
     {                                                                                              \
-#kind ": " #test, test, set_up, tear_down, &(enum leat_port_kind)                          \
+        #kind ": " #test, test, set_up, tear_down, &(enum leat_port_kind)                          \
         {                                                                                          \
             LEAT_PORT_##kind                                                                       \
         }                                                                                          \

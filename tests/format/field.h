@@ -15,8 +15,6 @@ struct field {
 };
 
 #define F(type, field, meaning)                                                                    \
-    {                                                                                              \
-#field, offsetof(struct type, field), sizeof(((struct type *)0)->field), meaning           \
-    }
+    {#field, offsetof(struct type, field), sizeof(((struct type *)0)->field), meaning}
 
 #endif

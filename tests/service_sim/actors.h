@@ -117,7 +117,7 @@ void require_reference_output(void);
 /* Waits until `condition` holds, and fails if it does not in time. */
 #define AWAIT(condition, seconds, rule, ...)                                                       \
     do {                                                                                           \
-        for (uint64_t until_ns = world.now_ns + (seconds)*SECOND; !(condition);                    \
+        for (uint64_t until_ns = world.now_ns + (seconds) * SECOND; !(condition);                  \
              world_sleep(50 * MILLISECOND))                                                        \
             REQUIRE(world.now_ns < until_ns, rule, __VA_ARGS__);                                   \
     } while (0)

@@ -11,19 +11,19 @@
 
 #include "protocol/batch.h"
 
-#define UNLIMITED               "9223372036854775807"
-#define CENTURY_MS              (36500 * 86400000ll)
-#define COMPACT_LAG_MS_MIN      900000     /* a producer's retry must still find its batch (CP2) */
-#define SEGMENT_BYTES           (4u << 20) /* of a new topic */
-#define VALUE_BYTES_MAX         64u
-#define LIST_BYTES_MAX          32000u
-#define ENTRY_BYTES             (1u << 20) /* of a new topic */
-#define ENTRY_BYTES_MAX         (RING_BYTES - (1u << 20))
-#define WINDOW_SPARE_BYTES      (512u << 10) /* beside two entries, in a quarter of the arena */
-#define BATCH_SPARE_BYTES       12 /* a batch of one record is larger than its entry by at least this */
-#define NUMBER(least, most)     NULL, least, most, VALUE_INTEGER
-#define AT_LEAST(least)         NUMBER(least, INT64_MAX)
-#define ONE_OF(choices)         choices, 0, 0, VALUE_CHOICE
+#define UNLIMITED           "9223372036854775807"
+#define CENTURY_MS          (36500 * 86400000ll)
+#define COMPACT_LAG_MS_MIN  900000     /* a producer's retry must still find its batch (CP2) */
+#define SEGMENT_BYTES       (4u << 20) /* of a new topic */
+#define VALUE_BYTES_MAX     64u
+#define LIST_BYTES_MAX      32000u
+#define ENTRY_BYTES         (1u << 20) /* of a new topic */
+#define ENTRY_BYTES_MAX     (RING_BYTES - (1u << 20))
+#define WINDOW_SPARE_BYTES  (512u << 10) /* beside two entries, in a quarter of the arena */
+#define BATCH_SPARE_BYTES   12 /* a batch of one record is larger than its entry by at least this */
+#define NUMBER(least, most) NULL, least, most, VALUE_INTEGER
+#define AT_LEAST(least)     NUMBER(least, INT64_MAX)
+#define ONE_OF(choices)     choices, 0, 0, VALUE_CHOICE
 #define OF_KIND(kind, expected) expected, 0, 0, kind
 #define BOOLEAN                 OF_KIND(VALUE_BOOLEAN, "false or true")
 #define REPLICAS                OF_KIND(VALUE_REPLICAS, "* or a list of PARTITION:BROKER")

@@ -328,7 +328,7 @@ void handle_delete_topics(struct request *request, const struct delete_topics_re
                                                 : (struct topic_identity){.name = asked->topics[i]};
         bool has_id = topic.id_high || topic.id_low; /* no topic has one */
         enum kafka_error error = has_id == (topic.name != NULL) ? KAFKA_INVALID_REQUEST
-                                 : has_id                       ? KAFKA_UNKNOWN_TOPIC_ID
+                                 : has_id ? KAFKA_UNKNOWN_TOPIC_ID
                                           : topic_change_run(&change, topic_delete, topic.name);
         answer->topics[i] = (struct deleted_topic){topic.name, topic.id_high, topic.id_low, error};
     }

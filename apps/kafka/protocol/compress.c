@@ -58,7 +58,7 @@ static size_t zstd_write(struct blob plain, uint8_t *to, size_t room)
 
 bool compress_tail(enum codec codec, struct gateway_buffer *buffer, size_t from)
 {
-    static size_t (*const writers[])(struct blob plain, uint8_t * to,
+    static size_t (*const writers[])(struct blob plain, uint8_t *to,
                                      size_t room) = {[CODEC_GZIP] = gzip_write,
                                                      [CODEC_SNAPPY] = snappy_write,
                                                      [CODEC_LZ4] = lz4_write,

@@ -23,8 +23,8 @@
 #define REFUSALS_MAX        10000u
 #define GROUP_GRANTS_MAX    10000u
 #define TXN_GROUPS_MAX      4u
-#define ROW_PARTITIONS_MAX  16384u               /* of a transaction, and of a group's offsets */
-#define IDLE_ROW_MS         (7 * 86400 * 1000ll) /* an unused group or transactional id stays this long */
+#define ROW_PARTITIONS_MAX  16384u       /* of a transaction, and of a group's offsets */
+#define IDLE_ROW_MS (7 * 86400 * 1000ll) /* an unused group or transactional id stays this long */
 
 #define ANY_NAME      "*"
 #define EPOCHS_SUFFIX "/epochs" /* of the key of the row with a partition's leader epochs */

@@ -47,7 +47,7 @@ void luaS_resize(lua_State *lua, int chain_count);
 static struct {
     struct string *buckets[BUCKET_COUNT];
     struct string *next[SCRIPT_MEMORY_BYTES / LEAST_BYTES]; /* by a string's place in the arena */
-} * known;
+} *known;
 
 static struct string **next_of(const struct string *string)
 {

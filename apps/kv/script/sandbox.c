@@ -14,11 +14,11 @@
 #define ARENA_ALIGNMENT (1ull << 32)
 #define KEPT_BYTES      (2u << 20)
 #define GRAIN_BYTES     16u
-#define SMALL_BITS      8u /* up to 256 bytes, a class for each grain; then four for each doubling */
-#define SMALL_CLASSES   16u
-#define CLASS_COUNT     (SMALL_CLASSES + 4 * (26 - SMALL_BITS))
-#define HOOK_STEPS      1000
-#define BLOCK_STEPS     4u
+#define SMALL_BITS    8u /* up to 256 bytes, a class for each grain; then four for each doubling */
+#define SMALL_CLASSES 16u
+#define CLASS_COUNT   (SMALL_CLASSES + 4 * (26 - SMALL_BITS))
+#define HOOK_STEPS    1000
+#define BLOCK_STEPS   4u
 _Static_assert(SCRIPT_MEMORY_BYTES == 1u << 26, "the largest class");
 
 struct arena {

@@ -250,7 +250,7 @@ void store_undo_end(struct store *store, bool keeps_changes)
         newer_discard(store);
     for (size_t i = 0; i < undo->held.length / sizeof(struct entry *); i++) {
         struct entry *entry = ((struct entry **)undo->held.bytes)[i];
-        entry->flags &= (uint16_t) ~(ENTRY_HELD | (keeps_changes ? 0 : ENTRY_DEAD));
+        entry->flags &= (uint16_t)~(ENTRY_HELD | (keeps_changes ? 0 : ENTRY_DEAD));
         if (!keeps_changes) {
             (void)table_put(store, entry);
             entry_count(store, entry, 1);

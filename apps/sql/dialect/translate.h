@@ -86,7 +86,7 @@ struct scope {
     struct loose {
         struct expression column;
         const char *whole;      /* the SQLite text of the item or term that has it */
-    } * loose;                  /* the columns that it met there, outside aggregates */
+    } *loose;                   /* the columns that it met there, outside aggregates */
     struct expression *equated; /* the two sides of each `=` that its rows satisfy */
     unsigned loose_count, equated_count;
 };
@@ -278,7 +278,7 @@ struct in_list {
         struct string items;
         struct pair *indexed; /* row by row: the sides of each column that has an index */
         unsigned indexed_count, row_count;
-    } * groups;
+    } *groups;
     unsigned group_count;
 };
 void in_list_add(struct translator *translator, struct in_list *list, struct expression item);

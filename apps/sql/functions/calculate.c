@@ -159,7 +159,7 @@ static struct operand calculate(const struct call *call, const char *step,
 static int take_scale(const char **step, const char *end)
 {
     int scale = 0;
-    for (; *step < end && isdigit((uint8_t) * *step); ++*step)
+    for (; *step < end && isdigit((uint8_t)**step); ++*step)
         scale = (scale * 10 + **step - '0') % 100;
     return scale;
 }

@@ -157,7 +157,7 @@ struct pending {
         bool is_system;
         struct value value;
         bool is_for_next; /* an isolation level or an access mode for one transaction */
-    } * items;
+    } *items;
     unsigned count;
 };
 

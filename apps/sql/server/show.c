@@ -14,7 +14,7 @@ struct view_of_listing {
     const char *others;
 };
 
-#define SHORT_COLUMNS   "IS_NULLABLE `Null`, COLUMN_KEY `Key`, COLUMN_DEFAULT `Default`, EXTRA Extra"
+#define SHORT_COLUMNS "IS_NULLABLE `Null`, COLUMN_KEY `Key`, COLUMN_DEFAULT `Default`, EXTRA Extra"
 #define PROCESS_COLUMNS ", USER User, HOST Host, DB db, COMMAND Command, TIME Time, STATE State, "
 #define INDEX_COLUMNS                                                                              \
     ", NON_UNIQUE Non_unique, INDEX_NAME Key_name, SEQ_IN_INDEX Seq_in_index, COLUMN_NAME "        \

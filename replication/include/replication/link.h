@@ -23,7 +23,7 @@
 /* Unacknowledged messages. The last eighth is for those that do not ask the window. */
 #define LEAT_LINK_MESSAGES_MAX LEAT_TABLE_SIZE((LEAT_LINK_REPORT_WORDS - 1) * 64, 48u)
 
-#define LEAT_LINK_PARTS          8u /* of the window: a share, and the bytes of an acknowledgement */
+#define LEAT_LINK_PARTS 8u /* of the window: a share, and the bytes of an acknowledgement */
 #define LEAT_LINK_GRANULARITY_NS 10000u /* of the probe timer */
 
 /* Each has an eighth of the window, whatever the others send. */

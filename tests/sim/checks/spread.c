@@ -60,7 +60,7 @@ static void exchange_look(const struct leat_placement_row *before,
     uint64_t old = rows_of(before);
     uint64_t new = rows_of(placement);
     if (draw.dead_after_ms != 0 || draw.disaster || before->moving ||
-        (old & ~new &active_rows()) == 0)
+        (old & ~new & active_rows()) == 0)
         return;
     reached.moves_voluntary++;
     if (all.pinned[before->log_id])

@@ -55,7 +55,7 @@ static uint16_t checksum(const uint16_t *words, size_t count)
     for (size_t i = 0; i < count; i++)
         sum += words[i];
     sum = (sum & 0xffff) + (sum >> 16);
-    return (uint16_t) ~(sum + (sum >> 16));
+    return (uint16_t)~(sum + (sum >> 16));
 }
 
 /* A raw socket's packets begin with the IP header. A datagram socket's do not. */

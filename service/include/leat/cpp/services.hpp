@@ -193,8 +193,7 @@ inline void log_failure(const std::string &what)
     if (++count > per_minute)
         return;
     std::string text(Bytes(current_failure()).substr(0, 500));
-    std::replace_if(
-        text.begin(), text.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
+    std::replace_if(text.begin(), text.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
     (void)std::fprintf(stderr, "leat: %s%s: %s\n", what.c_str(),
                        count == per_minute ? " (no more are logged in this minute)" : "",
                        text.c_str());

@@ -81,9 +81,7 @@ class Sessions
         return detail::poll_replies(
             whole.base,
             [&](std::uint64_t ns) { return leat_caller_poll_sessions(get(), &whole, 1, ns); },
-            [&](const Reply &reply) {
-                take(Session{whole.handle, whole.context}, reply);
-            },
+            [&](const Reply &reply) { take(Session{whole.handle, whole.context}, reply); },
             timeout);
     }
     /** For a session whose consumer is slow. See LEAT_REQUEST_PAUSE. */
