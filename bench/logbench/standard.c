@@ -139,7 +139,7 @@ static int call_point_run(struct bench_options *run, const struct echo *echo)
     return failed;
 }
 
-static int calls_run(const struct bench_options *options, cJSON *findings)
+static int calls_run(const struct bench_options *options)
 {
     const size_t count = sizeof(call_points) / sizeof(call_points[0]);
     struct echo echo;
@@ -160,7 +160,7 @@ int standard_run(const struct bench_options *options, struct bench_cluster *clus
     progress_clear();
     findings_look(findings, options->attach);
     if (bench_interrupted || appends_run(options, cluster, limits, findings) || bench_interrupted ||
-        calls_run(options, findings) || bench_interrupted) {
+        calls_run(options) || bench_interrupted) {
         cJSON_Delete(findings);
         return 1;
     }
