@@ -22,8 +22,8 @@ BOOT_ID = "00000000-0000-4000-8000-00000000b007"
 
 
 def stored(name, count):
-    """The releases that have this file. A fixture that is lost must not take its tests along."""
-    found = sorted(path.parent for path in HERE.glob(f"*/{name}") if path.parent in RELEASES)
+    """The releases that have this file, oldest first. A fixture that is lost must not take its tests along."""
+    found = [release for release in RELEASES if (release / name).exists()]
     check(len(found) == count, f"{len(found)} releases have {name}, expected {count}")
     return found
 
