@@ -9,7 +9,7 @@
 #include <csignal>
 #include <iomanip>
 #include <iostream>
-#include <leat/server.h>
+#include <leat/cpp/common.hpp>
 #include <sstream>
 #include <thread>
 

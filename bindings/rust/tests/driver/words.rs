@@ -36,7 +36,9 @@ pub fn with_messages(words: &[&str], work: &mut dyn FnMut(&[Message]) -> Result<
     let fields: Vec<Vec<_>> = words.iter().map(|word| word.split([':', ',', '=']).map(unhex).collect()).collect();
     let headers: Vec<Vec<_>> = fields
         .iter()
-        .map(|own| own[3..].chunks_exact(2).flat_map(|pair| pair[0].as_deref().zip(pair[1].as_deref())).collect())
+        .map(|own| {
+            own[3..].as_chunks::<2>().0.iter().flat_map(|pair| pair[0].as_deref().zip(pair[1].as_deref())).collect()
+        })
         .collect();
     let message = |i: usize| Message {
         value: fields[i][0].as_deref(),
