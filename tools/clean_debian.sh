@@ -156,7 +156,8 @@ try_packages() {
   user=root inside 'apt-get update -qq'
   apt_install './dist/leat-*_*.deb' './dist/libleat0_*.deb'
   if enabled_units | grep leat; then say 'FAILED: the packages have enabled these services'; failed=1; fi
-  without_network 'leat cluster up --sql --kv --kafka --grpc && leat health && leat cluster down --purge'
+  without_network 'leat cluster up --sql --kv --kafka --grpc &&
+    leat health --config ~/.local/state/leat/cluster/node1.yaml && leat cluster down --purge'
   apt_install './dist/*.deb' gcc libc6-dev pkgconf
   inside "cc -D_GNU_SOURCE -o /tmp/tally tests/apps/service/tally*.c \$(pkg-config --cflags --libs leat-service)"
   apt_install python3-venv

@@ -416,7 +416,7 @@ def library_lookup(scratch):
 
         local.run("mkdir", "/run/leat")  # a system node is restarting
         says(found(), system)
-        says(local.leat("append", text="lost\n", code=3), system)
+        says(local.leat("append", text="lost\n", code=3), system, "local cluster needs LEAT_SOCKET=")
         says(local.cluster("up"), "export LEAT_SOCKET=")
         check("export" not in local.cluster("up", "--json"), "JSON has no advice")
 

@@ -22,6 +22,16 @@ const char *cli_socket_path(const struct cli_common *common)
 
 char cli_attach_refusal[128];
 
+/* A host with the system's socket directory never falls back to the user's own cluster. */
+static const char *local_cluster_advice(void)
+{
+    static char text[CLIENT_SOCKET_BYTES + 64];
+    char dir[256], socket[CLIENT_SOCKET_BYTES];
+    if (client_local_dir(NULL, dir, sizeof(dir)) && client_local_socket(dir, socket))
+        (void)snprintf(text, sizeof(text), ". Your local cluster needs LEAT_SOCKET=%s", socket);
+    return text;
+}
+
 static int fail_with(const struct cli_common *common, int error, int exit_code)
 {
     const char *path = cli_socket_path(common);
@@ -34,7 +44,8 @@ static int fail_with(const struct cli_common *common, int error, int exit_code)
         return cli_fail(CLI_UNREACHABLE, error,
                         "%s: no node answers at %s: start leatd, or name the socket of one that "
                         "runs (--socket, --config, $LEAT_SOCKET)%s",
-                        common->name, path, is_system_node ? "" : ", or run leat cluster up");
+                        common->name, path,
+                        is_system_node ? local_cluster_advice() : ", or run leat cluster up");
     if (error == LEAT_EQUOTA && cli_attach_refusal[0] != 0)
         return cli_fail(exit_code, error, "%s: %s (%s)", common->name, leat_error_text(error),
                         cli_attach_refusal);
