@@ -235,6 +235,8 @@ bool channel_done(struct node_control *control, struct control_connection *conne
 void channels_prune(struct node_control *control);
 
 /* control_rings.c: an ATTACH request, and one enum leat_extension_step. False: hang up. */
+/* Refuses a library that cannot read the floor (FL4). */
+bool reply_old_library(struct node_control *control, struct control_connection *connection);
 bool serve_attach(struct node_control *control, struct control_connection *connection,
                   const struct leat_control_request *request);
 bool serve_extension(struct node_control *control, struct control_connection *connection,

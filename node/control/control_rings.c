@@ -157,9 +157,8 @@ bool serve_attach(struct node_control *control, struct control_connection *conne
     if (connection->rings)
         return reply_refusal(control, connection, LEAT_EEXISTS,
                              "this connection is already attached");
-    if (request->position < LEAT_FEATURE_LEVEL_FLOOR) /* FL4 */
-        return reply_refusal(control, connection, LEAT_EVERSION,
-                             "its libleat is older than 0.5: restart or relink this program");
+    if (request->position < LEAT_FEATURE_LEVEL_FLOOR)
+        return reply_old_library(control, connection);
     if (leat_uuid_is_zero(&request->client))
         return reply_refusal(control, connection, LEAT_EINVAL, "the client id is zero");
     if (memory == 0)

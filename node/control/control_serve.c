@@ -85,6 +85,12 @@ bool reply_refusal(struct node_control *control, struct control_connection *conn
     return reply_error(control, connection, error, text);
 }
 
+bool reply_old_library(struct node_control *control, struct control_connection *connection)
+{
+    return reply_refusal(control, connection, LEAT_EVERSION,
+                         "its libleat is older than 0.5: restart or relink this program");
+}
+
 /* ---- commands ---- */
 
 /* Logs lie on workers by id; the catalogue's are worker 0's; a client's rings stay where they are.
@@ -105,6 +111,9 @@ static bool push_command(struct node_control *control, struct control_connection
                          enum node_command_kind kind, const struct leat_control_request *request)
 {
     struct node_command *command = &connection->command;
+    /* A change needs no attach, and an old library's empty grant would become `invoke`. */
+    if (kind == NODE_COMMAND_CHANGE && request->node_id != LEAT_CONTROL_KNOWS_INVOKE)
+        return reply_old_library(control, connection);
     memset(command, 0, sizeof(*command));
     command->kind = kind;
     command->log_id = request->log_id;

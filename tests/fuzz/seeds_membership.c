@@ -102,6 +102,7 @@ static void seeds_cluster_control(void)
         .head = {.magic = LEAT_CONTROL_MAGIC,
                  .version = LEAT_CONTROL_VERSION,
                  .kind = LEAT_CONTROL_CLUSTER,
+                 .node_id = LEAT_CONTROL_KNOWS_INVOKE,
                  .change.request = {{1}}},
         .cluster = {.operation = LEAT_CLUSTER_ADD, .node = node_row(4)}};
     seed_u16(sizeof(request));

@@ -149,9 +149,8 @@ def a_service_has_32_grants(cluster):
     same(service.do("info")["grants"], servers + many, "the restored grants")
     spawn(service, "echo", "serve", service.name, "runs")
     same(ask(node, "service", "call", service.name, "a", enter=as_user(CALLER))["reply"], "a", "the last one's call")
-    check(b"no right" not in allow_as_release_0_4(node, EVERYONE | 1) and
-          b"no right" in allow_as_release_0_4(node, EVERYONE), "an older library's grant without a right is accepted")
-    same(ask(node, "log", "info", "default")["allowed"], ["everyone:read"], "the grants after that")
+    check(b"relink" in allow_as_release_0_4(node, EVERYONE), "an older library's grant without a right is accepted")
+    same(ask(node, "log", "info", "default")["allowed"], [], "the grants after that")
 
 
 if __name__ == "__main__":

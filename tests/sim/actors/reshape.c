@@ -46,6 +46,7 @@ static int exchange(const char *socket, struct leat_control_cluster *request)
     request->head.magic = LEAT_CONTROL_MAGIC;
     request->head.version = LEAT_CONTROL_VERSION;
     request->head.kind = LEAT_CONTROL_CLUSTER;
+    request->head.node_id = LEAT_CONTROL_KNOWS_INVOKE;
     for (unsigned i = 0; i < sizeof(request->head.change.request.bytes); i++)
         request->head.change.request.bytes[i] = (uint8_t)any(256);
     if (descriptor < 0 || send(descriptor, request, sizeof(*request), 0) != sizeof(*request))

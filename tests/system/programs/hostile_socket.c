@@ -273,6 +273,7 @@ static void flood_one(int socket, struct leat_rng *rng)
         return;
     }
     if (request.kind == LEAT_CONTROL_CHANGE) {
+        request.node_id = LEAT_CONTROL_KNOWS_INVOKE;
         for (unsigned i = 0; i < sizeof(request.change); i++)
             ((uint8_t *)&request.change)[i] = (uint8_t)leat_rng_next(rng);
     }
