@@ -75,7 +75,7 @@ static uint64_t outbox_encode(const struct queue *outbox, uint64_t pos, uint64_t
 
 /* ---- sending ---- */
 
-/* SR4 */
+/* Output that a caller of format 1 still needs is in no run (SR4). */
 static bool may_send_run(const struct live *live)
 {
     const struct machine *machine = &live->server.first;

@@ -85,7 +85,8 @@ def grants_and_seals(cluster: Cluster) -> None:
     close(connect(server, log))
     with socket.socket(fileno=os.dup(listener)) as raw:
         memory = socket.recv_fds(raw, 256, 2)[1][0]
-    equal(fcntl.fcntl(memory, fcntl.F_GET_SEALS) & 15, fcntl.F_SEAL_SHRINK | fcntl.F_SEAL_GROW | fcntl.F_SEAL_SEAL)
+    get_seals, seal, shrink, grow = 1034, 1, 2, 4  # a Python that was built with old kernel headers lacks them
+    equal(fcntl.fcntl(memory, get_seals) & 15, shrink | grow | seal)
     more = [listen(server, other, ADMIN) for _ in range(LISTENERS_PER_USER)]
     equal(more.index("EAGAIN"), LISTENERS_PER_USER - 1)
     os.close(more[0])

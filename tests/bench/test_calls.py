@@ -290,23 +290,13 @@ def an_attached_run_has_its_own_log(cluster: Cluster) -> None:
     same((run["profile"], run["replay"]["files"]["records_per_s"]), ("development", None), "the labels")
 
 
-def the_feature_level_stays(cluster: Cluster) -> None:
-    node = cluster.start()
-    bench(cluster, "call", "--attach", node.socket, code=1, saying="feature level 6")
-    text = bench(cluster, *report_words(cluster, node)[:-1], saying="calls are not measured")
-    check(not re.search(r"^leat doctor: \w+: (?!\w+: )", text, re.M), f"a finding does not name its check: {text}")
-    check("load_p50" in sections_of(os.path.join(cluster.dir, "logbench.html")), "the page")
-    same(ask(node, "node", "ls")["feature_level"], 5, "the level")
-
-
 ONE = nodes(1) | {"idle": "block"}
 STAGES = {"short": {commands_come_from_a_file: ONE, bad_input_is_refused: ONE, runs_are_compared: ONE,
                     an_attached_run_has_its_own_log: ONE},
           "slow": {gateways_take_a_thousand_sessions: ONE, a_stall_is_not_hidden: ONE,
                    a_lost_session_fails_the_run: ONE,
                    hdr_histogram_reads_the_files: ONE, a_private_cluster_is_removed: ONE, ctrl_c_leaves_nothing: ONE,
-                   the_report_has_appends_and_calls: nodes(3) | {"idle": "block"},
-                   the_feature_level_stays: ONE | {"feature_level": 5}}}
+                   the_report_has_appends_and_calls: nodes(3) | {"idle": "block"}}}
 
 if __name__ == "__main__":
     chosen = [(test.__name__, test, settings) for stage, tests in STAGES.items() for test, settings in tests.items()

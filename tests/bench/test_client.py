@@ -32,4 +32,4 @@ def budgets_hold(cluster):
 
 if __name__ == "__main__":
     sys.exit(run_tests([("an append's instructions in the client", budgets_hold,
-                         {"count": 1, "idle": "block", "feature_level": 3, **CALM})]))
+                         {"count": 1, "idle": "block", **CALM})]))

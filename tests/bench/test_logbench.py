@@ -393,9 +393,9 @@ def refused(folder):
                           (["append", "--size", "2MiB"], "--size is '2MiB', expected a size from 0 to 1MiB"),
                           (["append", "--seconds", "2d"], "expected a duration from 0.1s to 86400s"),
                           (["sustain", "--retain", "1500K"], "in steps of 1MiB"), (["apend"], "did you mean 'append'"),
-                          (["limits", "--f", "kill", "--id", "spin", "--p", "rack", "--pa", "1ms"], "--profile is not for"),
+                          (["limits", "--fa", "kill", "--idle", "spin", "--prof", "rack", "--pace", "1ms"], "--profile is not for"),
                           (["append", "--secnds", "1"], "did you mean '--seconds'"), (["append", "--json=1"], "takes no value"),
-                          (["limits", "--c", "1", "--se", "1", "--t", "1"], "--clients is not for"),
+                          (["limits", "--cl", "1", "--sec", "1", "--thr", "1"], "--clients is not for"),
                           (["append", "--size", "1", "KiB"], "argument KiB"), (["append", "-x1"], "unknown option -x1")):
         done = run(folder, *words, code=(2,))
         check(reason in done.stderr and "--help" in done.stderr and done.stderr.count("\n") == 1,

@@ -277,6 +277,7 @@ static void client_detach(struct fake_node *node, struct node_rings *rings)
 static void list_logs(struct node_catalogue *catalogue)
 {
     static const char *const names[] = {"leat", "default", "other"};
+    catalogue->feature_level = LEAT_FEATURE_LEVEL_MAX;
     for (uint32_t i = 0; i < 3; i++) {
         struct leat_catalogue_row row = {
             .log_id = i,

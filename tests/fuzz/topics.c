@@ -27,7 +27,7 @@ static void raw_apply(struct fuzz_input *input)
 int LLVMFuzzerTestOneInput(const uint8_t *input_bytes, size_t input_length)
 {
     struct fuzz_input input = {input_bytes, input_length};
-    rig_found(&rig, LEAT_FEATURE_LEVEL_TOPICS);
+    rig_found(&rig, LEAT_FEATURE_LEVEL_FLOOR);
     for (unsigned step = 0; step < STEPS_MAX && input.left > 0; step++) {
         struct leat_catalogue_row row;
         struct leat_topic_request request;

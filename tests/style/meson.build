@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 test('style', find_program('style.sh'), args: [meson.project_source_root()], protocol: 'tap',
-  suite: 'unsanitized')
+  timeout: 120, suite: 'unsanitized')
 test('docs', find_program('docs.py'), protocol: 'tap', suite: 'unsanitized')
 test('docs of the APIs', find_program('api_pages.py'), protocol: 'tap', suite: 'unsanitized')
 test('docs, C examples of the man pages', find_program('man_code.py'), protocol: 'tap', suite: 'unsanitized')

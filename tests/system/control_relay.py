@@ -11,16 +11,18 @@ import types
 from members import run
 
 LOG, CUT, KIND_AT, ATTEMPT_AT = 2, 21, 6, 216  # base/local/control.h
+REPLY_BYTES, EPERM = 56, -14
 
 
 class Relay:
     """Calls `before` ahead of the first attempt at a cut, and `after` between the cut and the copy. With
-    `breaks_hold` the first hold ends there. With `is_old` the node answers as one without cuts does.
+    `breaks_hold` the first hold ends there. With `has_no_cut` the node refuses a cut, as it does to an ordinary user.
     `hangs_up` is the number of a request or reply for a log's arena, at which that connection ends.
     Requests of the kind `drops` get no answer."""
 
-    def __init__(self, node, before=None, after=None, breaks_hold=False, is_old=False, hangs_up=0, drops=None):
-        self.node, self.before, self.after, self.breaks_hold, self.is_old = node, before, after, breaks_hold, is_old
+    def __init__(self, node, before=None, after=None, breaks_hold=False, has_no_cut=False, hangs_up=0, drops=None):
+        self.node, self.before, self.after = node, before, after
+        self.breaks_hold, self.has_no_cut = breaks_hold, has_no_cut
         self.is_open, self.ends, self.hangs_up, self.drops = True, {}, hangs_up, drops
 
     def connect(self):
@@ -39,7 +41,7 @@ class Relay:
                     end.send(packet[:ATTEMPT_AT].ljust(len(packet), b"\0"))
                     end.recv(4096)
             self.after, _ = None, self.after()
-        return packet + b"\0" * self.is_old
+        return packet
 
     def forward(self, end):
         packet = b""
@@ -47,6 +49,9 @@ class Relay:
             packet, descriptors, _, _ = socket.recv_fds(end, 1 << 16, 2)
             if len(packet) > ATTEMPT_AT and packet[KIND_AT] == CUT:
                 packet = self.cut_request(packet)
+                if self.has_no_cut:
+                    end.send((packet[:8] + struct.pack("<i", EPERM)).ljust(REPLY_BYTES, b"\0"))
+                    return
             if packet and packet[KIND_AT] == LOG:
                 self.hangs_up -= 1
                 packet = packet if self.hangs_up else b""
@@ -93,8 +98,8 @@ class Relay:
 
 
 def without_cuts(test):
-    """For a test of the planner, which takes a node and a stand-in that knows no cuts."""
+    """For a test of the planner, which takes a node and a stand-in that refuses cuts."""
     def start(cluster):
-        with Relay(node := cluster.start(), is_old=True).front() as old:
+        with Relay(node := cluster.start(), has_no_cut=True).front() as old:
             test(node, old)
     return start

@@ -185,7 +185,7 @@ def runs(cluster):
     remove(node, "gone")
     overtake(node, "a")
     new_log(node, "later", "new")
-    done = Relay(node, is_old=True).backup(dest, code=5)  # for the gap
+    done = Relay(node, has_no_cut=True).backup(dest, code=5)  # for the gap
     check(b"not hold its logs as of one instant" in done.stderr, f"a run without a cut: {done}")
     with open(dest + "/manifest.json", "r+b") as file:  # as a run of an older release leaves it
         head, rest = file.read().replace(b'"run"', b'"xxx"').split(b",", 1)

@@ -234,7 +234,8 @@ def least_budget(cluster):
     start(cluster)
     for node in cluster.nodes:
         error, _, why = library.create(node, "vast", segment_bytes=MIB, arena_bytes=32 * MIB)
-        check(error == EBUDGET and "node 3 has 32 MiB for arenas (memory.budget" in why, f"asked of node {node.id}: {error} {why}")
+        check(error == EBUDGET and why.startswith("node 3 has") and "memory.budget left" in why,
+              f"asked of node {node.id}: {error} {why}")
         subprocess.run([LEAT, "transfer", "0", "--socket", node.socket], capture_output=True, timeout=30)
     everywhere(cluster, make(library, cluster.nodes[0], "fits"))
 

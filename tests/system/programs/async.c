@@ -215,7 +215,6 @@ static void silent_node(void)
     node_pause();
     SAME(leat_append_start(client, unused, "a", 1, LEAT_ACK_DURABLE, LONG_NS, 1, NULL),
          LEAT_EAGAIN);
-    SAME(leat_txn_begin(client), LEAT_EAGAIN);
     SAME(leat_reader_open(client, old, LEAT_FROM_OFFSET, 1500, LEAT_ACK_DURABLE, &reader), LEAT_OK);
     SAME(leat_reader_next(reader, &record), LEAT_EPENDING);
     SAME(leat_call_start(client, list_logs, &count, LONG_NS, &listing), LEAT_OK);

@@ -147,12 +147,11 @@ def full_disk_restarts(cluster):
         check(not three.now(1)["cache"] and run(three, "tail", 1).stdout == data, "the replica's records")
 
 
-def log_is_created_meanwhile(cluster, fail, recover, has_node_table):
+def log_is_created_meanwhile(cluster, fail, recover):
     one, _, three = cluster.nodes
     with disks(cluster, [three], 64) as disk_of:
         cluster.start()
         healthy(one)
-        if has_node_table:
         healthy(three)
         fail(disk_of[three])
         new, gone = (ask(one, "log", "create", name, "--segment", "1MiB", "--arena", "2MiB")["log"]
@@ -176,11 +175,11 @@ def log_is_created_meanwhile(cluster, fail, recover, has_node_table):
 
 
 def created_on_hung_disk(cluster):
-    log_is_created_meanwhile(cluster, lambda disk: disk.freeze(), lambda disk: disk.thaw(), False)
+    log_is_created_meanwhile(cluster, lambda disk: disk.freeze(), lambda disk: disk.thaw())
 
 
 def created_on_full_disk(cluster):
-    log_is_created_meanwhile(cluster, lambda disk: disk.fill(), lambda disk: disk.make_room(), True)
+    log_is_created_meanwhile(cluster, lambda disk: disk.fill(), lambda disk: disk.make_room())
 
 
 def end_does_not_go_back(cluster):
