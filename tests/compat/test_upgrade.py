@@ -96,6 +96,27 @@ def upgrades(secure, cluster):
     members.conclude(cluster)
 
 
+def old_leader_raises(cluster):
+    """A cluster that was never upgraded to the previous release's own level. The new node does not lead log 0."""
+    old = release_build()
+    one, two, three = cluster.nodes
+    for node in cluster.nodes:
+        node.formatter, node.program = old / "tools/leat", old / "tools/leatd"
+    cluster.start()
+    members.until(lambda: members.view(two)["feature_level"] == 3, "the founders' level")
+    members.lead(two, 0)
+    three.stop()
+    three.program = LEATD
+    three.start()
+    members.until(lambda: members.view(two)["feature_level"] == 7, "the floor")
+    check(not three.says("raising the feature level"), "the new node has led log 0")
+    members.lead(three, 1)
+    members.run(one, "append", "--key", "k", data=b"v\n")
+    members.conclude(cluster)
+
+
 sys.exit(run_tests([
+    ("a leader of the previous release is asked for the floor", old_leader_raises,
+     members.settings() | {"feature_level": 3}),
     (f"{PREVIOUS.name} upgrades under load", partial(upgrades, False), members.settings(workers=2)),
     (f"{PREVIOUS.name} upgrades under load, encrypted", partial(upgrades, True), members.settings())]))
