@@ -125,6 +125,8 @@ static int check_nodes(const struct promotion *promotion)
     const struct leat_old_nodes *old = &promotion->old;
     uint32_t last_id = catalogue_has_nodes(promotion->catalogue)
                            ? promotion->catalogue->last_node_id
+                           /* A cluster has a founder. */
+                           /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound) */
                            : old->ids[old->count - 1];
     if (config->nodes[0].id <= last_id) /* it would count as removed (SB9) */
         return refuse(promotion, LEAT_ENODE,

@@ -477,6 +477,7 @@ static int check_hosts(const struct leat_config *config, const struct recovery_o
                           "report, or add it to --lost",
                           node_id);
     }
+    /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): a configuration has a node */
     uint32_t highest_id = config->nodes[config->node_count - 1].id;
     if (order->last_node_id > highest_id && recovery_bans(order, order->last_node_id))
         return refuse(refusal, LEAT_EINVAL,

@@ -82,7 +82,7 @@ static bool file_copy(const char *from, const char *to, uint64_t bytes)
         more = sendfile(target, source, NULL, bytes);
         bytes -= more > 0 ? (uint64_t)more : 0;
     }
-    return file_close(source, file_close(target, bytes == 0 && fsync(target) == 0));
+    return file_close(source, file_close(target, target >= 0 && bytes == 0 && fsync(target) == 0));
 }
 
 static int sealed_link(const struct adopting *adopting, const struct leat_adopted_log *log,

@@ -126,6 +126,7 @@ void *stream_peek(struct stream *stream, const ProtobufCMessageDescriptor *type)
         &stream->message_bytes);
     if (stream->message_bytes > 0)
         problem =
+            /* NOLINTNEXTLINE(clang-analyzer-core.NullPointerArithm): no bytes make no message */
             message_unpack(type, at + PREFIX_BYTES, stream->message_bytes - PREFIX_BYTES, &message);
     if (problem.status != STATUS_OK)
         stream_reject(stream, problem);

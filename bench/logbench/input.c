@@ -63,6 +63,7 @@ static int split(const char *path, struct input *input, size_t length)
         text[text_bytes] = 0;
         number++;
         if (text_bytes > 0)
+            /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): the bytes end with a spare one */
             input->lines[input->count++] =
                 (struct input_line){text, text_bytes, number, strspn(text, " \t") == text_bytes};
     }

@@ -187,6 +187,8 @@ static bool is_overwritten(const struct compaction *compaction, uint64_t offset,
 {
     uint64_t bit = offset - compaction->first;
     return offset < compaction->first ? key_table_has(&compaction->keys, key, key_bytes)
+                                      /* Such an offset has a bit. */
+                                      /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference) */
                                       : !(compaction->newest[bit / 64] >> bit % 64 & 1);
 }
 

@@ -69,6 +69,7 @@ static int extension_map(const struct leat_client *client, struct client_rings *
 static int extension_release(struct leat_client *client, struct client_rings *rings)
 {
     struct client_reply reply;
+    /* NOLINTNEXTLINE(bugprone-unused-return-value): the old pages then stay */
     (void)mmap(rings->records + LEAT_RING_RESIDENT_BYTES, extension_bytes(client), PROT_NONE,
                MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0);
     rings->extension.state = EXTENSION_NONE;

@@ -21,7 +21,9 @@ groups:
 
       # The problems of leat health that no other rule covers.
       - alert: LeatClusterProblem
-        expr: max by (job, problem) (leat_cluster_problems{problem=~"conflict|certificate|too-old|unreported|restoring"}) > 0
+        expr: >-
+          max by (job, problem)
+          (leat_cluster_problems{problem=~"conflict|certificate|too-old|unreported|restoring"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

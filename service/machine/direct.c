@@ -78,6 +78,7 @@ static inline int keep_item(struct machine *machine, struct session *session,
     struct stream_item *kept = queue_add(&session->kept, extent);
     if (!kept)
         return out_of_memory(machine);
+    /* NOLINTNEXTLINE(bugprone-sizeof-expression): the last word of the item */
     uint64_t *hash = (uint64_t *)kept + extent / sizeof(*hash) - 1;
     memset(hash - 1, 0, sizeof(*hash)); /* the padding */
     *kept = item;

@@ -55,6 +55,7 @@ int __wrap_leat_port_send(struct leat_port *port, unsigned peer, unsigned worker
     bool is_usage = parsed.header->kind == LEAT_WIRE_USAGE;
     assert_int_equal(parsed.header->version,
                      is_usage ? LEAT_WIRE_VERSION_RELAY : LEAT_WIRE_VERSION_NAMES);
+    /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): the sender knows the workers */
     (is_usage ? usage_take : reports_take)(&viewers[worker]->logs, 0, &parsed);
     messages += !is_usage;
     usage_messages += is_usage;

@@ -135,6 +135,7 @@ int leat_batch_reserve(struct leat_client *client, size_t length, void **ret_byt
     if (length > append->bytes_left || append->count == append->count_max)
         return LEAT_ETOOBIG;
     append->bytes_left -= length;
+    /* NOLINTNEXTLINE(bugprone-suspicious-realloc-usage): the test ends without memory */
     append->entries = realloc(append->entries, (append->count + 1) * sizeof(struct entry));
     *ret_bytes = malloc(length + 1);
     append->entries[append->count++] = (struct entry){.stored = *ret_bytes, .length = length};
@@ -196,6 +197,7 @@ static void expand_run(struct append *append, bool is_old)
     append->entries[0].stored[offsetof(struct leat_run_head, flags)] = TAG_BY_OWNER;
     append->count = leat_run_open(&reader, run.data, run.length);
     REQUIRE(append->count > 0, "SR1", "a run is malformed");
+    /* NOLINTNEXTLINE(bugprone-suspicious-realloc-usage): the test ends without memory */
     append->entries = realloc(append->entries, append->count * sizeof(struct entry));
     for (uint32_t i = 0; i < append->count; i++) {
         const struct leat_run_record record = leat_run_next(&reader, reader.head.encoding);

@@ -117,6 +117,7 @@ static int health(const char *options)
     assert_true(fflush(stdout) == 0 && dup2(file, STDOUT_FILENO) >= 0);
     int exit_code = cli_health(1, arguments);
     bool is_flushed = fflush(stdout) == 0;
+    /* NOLINTNEXTLINE(clang-analyzer-unix.StdCLibraryFunctions): the assertion covers it */
     assert_true(dup2(kept, STDOUT_FILENO) >= 0 && is_flushed);
     memset(output, 0, sizeof(output));
     assert_in_range(pread(file, output, sizeof(output), 0), 0, sizeof(output) - 1);

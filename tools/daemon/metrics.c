@@ -142,6 +142,7 @@ static void put_sample(FILE *out, const char *name, const char *const *labels, d
     (void)fputs(name, out);
     for (size_t i = 0; labels && labels[i]; i += 2) {
         (void)fprintf(out, "%c%s=\"", i == 0 ? '{' : ',', labels[i]);
+        /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): the text ends with a zero */
         for (const unsigned char *at = (const unsigned char *)labels[i + 1]; *at; at++) {
             if (*at == '\\' || *at == '"' || *at == '\n')
                 (void)fprintf(out, "\\%c", *at == '\n' ? 'n' : *at);

@@ -187,6 +187,7 @@ static struct operand run_program(const struct call *call)
             continue;
         }
         depth -= !is_unary;
+        /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): the depth was checked above */
         struct operand *top = &stack[depth - 1];
         *top = calculate(call, step, is_unary ? &zero : top, is_unary ? top : top + 1,
                          rooms + depth * SCALAR_TEXT_BYTES);

@@ -400,6 +400,7 @@ static void database_statement(struct session *session, bool creates)
         session->statement.work = &collation;
         if (collation != COLLATION_GENERAL)
             transaction_run(session, ACCESS_SCHEMA, set_collation);
+        session->statement.work = NULL;
     }
 }
 

@@ -12,7 +12,7 @@ import links
 import test_encryption
 from cluster import (LEAT, PATIENCE, Cluster, Failure, Node, as_user, check, library,
                      run_tests, skip_unless_root, slow)
-from members import (Load, add, add_client, ask, audit, by_id, conclude, create, healthy, next_address, refused,
+from members import (Load, add, add_client, ask, audit, by_id, conclude, create, healthy, refused,
                      remove, replace, run, settings, spawn, until, view)
 from test_caches import append, check_partition_reader, check_seeks, create_topic
 from test_clock import WallClock

@@ -358,7 +358,8 @@ TESTS = [
     ("fewer replicas need an option", replicas_are_not_dropped_by_mistake, settings()),
     ("the last node cannot be removed", last_node_stays, settings(1)),
     (slow("a token serves one disk"), token_serves_one_disk, settings()),
-    ("only operators change nodes", only_operators_change_nodes, PREVIOUS | settings(more="clients: {uids: [65531]}\n")),
+    ("only operators change nodes", only_operators_change_nodes,
+     PREVIOUS | settings(more="clients: {uids: [65531]}\n")),
     (slow("nodes with different worker counts join and leave"), worker_counts_differ, settings(workers=2)),
     (slow("a rolling restart under load"), rolling_restart, PREVIOUS | settings()),
 ]

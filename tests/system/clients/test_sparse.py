@@ -3,8 +3,6 @@
 """Sparse arenas on real nodes (docs/internals/scale.md)."""
 import glob
 import os
-import socket
-import struct
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor

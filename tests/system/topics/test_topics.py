@@ -73,7 +73,7 @@ def library_calls(cluster):
 
 def keys_and_headers(cluster):
     node = cluster.start()
-    made = topic(node, "orders", 12)
+    topic(node, "orders", 12)
     done = ask(node, "append", "--topic", "orders", "--key-separator", ":", "--header", "by=ann",
                data=b"foobar:1:2\n21:3\nfoobar:4\n")
     check(done["partitions"] == [{"partition": 0, "appended": 1, "last_offset": 0},

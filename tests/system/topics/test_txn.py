@@ -3,14 +3,13 @@
 """Transactions across logs, on real nodes."""
 import os
 import signal
-import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import folders  # noqa: F401
-from cluster import PATIENCE, check, library, run_tests, skip_unless_root, slow
-from members import MIB, ask, create, healthy, lead, move, placement, refused, run, settings, spawn, until, view
-from transactions import PROGRAMS, Client, forgotten, texts, undecided, whole_streams
+from cluster import check, library, run_tests, skip_unless_root, slow
+from members import MIB, ask, create, healthy, lead, move, placement, refused, run, settings, spawn, until
+from transactions import Client, forgotten, texts, undecided, whole_streams
 
 USER = 65531
 

@@ -19,6 +19,7 @@
 int doctor_core(const struct leat_config *config, uint32_t worker)
 {
     if (config->lcore_count != 0)
+        /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): each worker has one */
         return (int)config->lcores[worker];
     return worker == 0 ? config->lcore : -1;
 }

@@ -94,9 +94,11 @@ static bool bookmark_parse(const char *line, struct leat_bookmark *ret_bookmark)
 /* The bytes that a program has got from a library. Opening the reader checks their fields. */
 static int file_parse_bytes(FILE *file, uint32_t most, struct tail_bookmarks *bookmarks)
 {
-    rewind(file);
+    if (fseek(file, 0, SEEK_SET) != 0)
+        return fail_file(bookmarks, "read");
     size_t bytes = fread(bookmarks->all, 1, most * sizeof(*bookmarks->all), file);
-    bool is_whole = bytes % sizeof(*bookmarks->all) == 0 && fgetc(file) == EOF;
+    bool is_whole = bytes % sizeof(*bookmarks->all) == 0 &&
+                    (bytes < most * sizeof(*bookmarks->all) || fgetc(file) == EOF);
     bookmarks->count = (uint32_t)(bytes / sizeof(*bookmarks->all));
     if (ferror(file))
         return fail_file(bookmarks, "read");
@@ -107,7 +109,8 @@ static int file_parse_bytes(FILE *file, uint32_t most, struct tail_bookmarks *bo
 static int file_parse_other(FILE *file, uint32_t most, struct tail_bookmarks *bookmarks)
 {
     char head[sizeof(bookmarks->title)];
-    rewind(file);
+    if (fseek(file, 0, SEEK_SET) != 0)
+        return fail_file(bookmarks, "read");
     size_t bytes = fread(head, 1, sizeof(head) - 1, file);
     head[bytes] = 0;
     const char *text = head + (leat_has_bom(head, bytes) ? LEAT_BOM_BYTES : 0);

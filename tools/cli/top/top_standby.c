@@ -32,7 +32,8 @@ static void metrics_get(const struct sockaddr_storage *address, char text[ANSWER
     int descriptor = socket(address->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (descriptor < 0)
         return;
-    (void)connect(descriptor, (const struct sockaddr *)address, sizeof(*address)); /* send tells */
+    /* NOLINTNEXTLINE(bugprone-unused-return-value): send tells */
+    (void)connect(descriptor, (const struct sockaddr *)address, sizeof(*address));
     ssize_t bytes = is_ready(descriptor, POLLOUT, deadline_ns)
                         ? send(descriptor, request, sizeof(request) - 1, MSG_NOSIGNAL)
                         : 0;

@@ -294,7 +294,7 @@ static inline struct leat_base leat_base_parts(const void *payload)
     if (base.head->version == LEAT_BASE_VERSION_DIGEST)
         base.digest = (const void *)base.placements;
     if (leat_base_has_parts(base.head)) {
-        base.txn = (const void *)(base.config + 1);
+        base.txn = (const void *)(base.config + 1); /* NOLINT(*NullPointerArithm): parts imply it */
         base.bars = (const void *)(base.txn + 1);
         base.part_rows = (const void *)(base.bars + base.head->bar_count);
         if (leat_base_has_tier(base.head))

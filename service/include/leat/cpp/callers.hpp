@@ -55,7 +55,9 @@ inline std::int64_t submit(leat_caller *caller, std::int64_t handle, std::uint32
                            Bytes data, std::uint64_t deadline_ns, leat_reply *reply)
 {
     leat_session_request request = {
-        {sizeof(leat_request), flags, data.data(), data.size(), deadline_ns}, handle};
+        /* NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the size follows */
+        {sizeof(leat_request), flags, data.data(), data.size(), deadline_ns},
+        handle};
     if (handle != 0)
         request.base.size = sizeof(request);
     return leat_caller_submit(caller, &request.base, reply);

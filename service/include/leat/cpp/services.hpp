@@ -355,6 +355,8 @@ template <class Class> class Machine
         case LEAT_INPUT_RESTORE:
             if (input.code < 0)
                 return (void)renew(instance);
+            /* It is a path with a zero. */
+            /* NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage) */
             return restore(instance, data.data(), input.id == 1);
         case LEAT_INPUT_QUERY:
             if constexpr (std::is_base_of_v<Queries, Class>)
