@@ -105,11 +105,11 @@ def format_5(cluster):
     markers_restore(cluster.start(), cluster.dir + "/backup")
 
 
-def an_open_transaction(cluster, is_old=False):
+def an_open_transaction(cluster, has_no_cut=False):
     brokers, node, dest = leat(cluster), cluster.nodes[0], cluster.dir + "/backup"
     partition, producer = brokers.topic(), Producer(brokers)
     producer.write(partition, b"open")
-    Relay(node, is_old=is_old).backup(dest)
+    Relay(node, has_no_cut=has_no_cut).backup(dest)
     run(node, "restore", dest, "--topic", partition.topic)  # a topic that lacks nothing is not touched
     equal((producer.end(True), partition.await_stable().values()), ("OK", [b"open"]))
     run(node, "topic", "rm", partition.topic, "--yes")

@@ -48,7 +48,7 @@ def under_load(cluster, window):
         until(lambda: one.now(logs[0])["next_offset"] > goal, "more transactions")
         moments.append(time.time_ns())
         before = [ask(node, "tail-position", log)["next_offset"] for log in logs]
-        copied = rows(json.loads(Relay(node, is_old=node.id == 2).backup(dest, "--json").stdout))
+        copied = rows(json.loads(Relay(node, has_no_cut=node.id == 2).backup(dest, "--json").stdout))
         check(all(copied[name]["next_offset"] >= end for name, end in zip(NAMES, before)), f"{before} {copied}")
         runs.append((shutil.copytree(dest, f"{dest}{node.id}"), copied))
     for client in clients:
