@@ -9,7 +9,7 @@ stubs = {'absence': 'stub_logger.c', 'lifecycle': 'stub_logger.c',
   'heartbeats': ['stub_logger.c', 'stub_peers.c'], 'probe': 'stub_peers.c', 'items': 'stub_transport.c'}
 # What leaves the node, the test takes.
 wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram_bytes_max',
-    '-Wl,--wrap=leat_port_is_full'],
+    '-Wl,--wrap=leat_port_is_full', '-Wl,--wrap=session_append'],
   'reassembly': ['-Wl,--wrap=leat_port_retain', '-Wl,--wrap=leat_port_release_retained'],
   'repair': ['-Wl,--wrap=logger_line', '-Wl,--wrap=leat_storage_segment_is_missing',
     '-Wl,--wrap=leat_storage_damaged_segments',

@@ -323,6 +323,47 @@ static void the_leader_says_what_it_has(void **state)
     assert_int_equal(sent.forwarded.expected_sequence, 1);
 }
 
+static struct leat_part offered; /* the first record of the last pack that a session was offered */
+
+__typeof__(session_append) __wrap_session_append, __real_session_append;
+/* A pack that starts at sequence 8 waits, because this log has no storage. */
+enum append_verdict __wrap_session_append(struct client_table *clients, struct node_log *log,
+                                          const struct leat_uuid *id,
+                                          const struct node_append *append, uint64_t applied_pos,
+                                          bool oldest, struct leat_session_row *ret_row,
+                                          int *ret_error)
+{
+    if (append->parts)
+        offered = append->parts[0];
+    if (append->parts && append->sequence == 8)
+        return APPEND_WAIT;
+    return __real_session_append(clients, log, id, append, applied_pos, oldest, ret_row, ret_error);
+}
+
+/* Before a link is reliable, a follower repeats a pack without asking what the leader has. */
+static void a_pack_loses_the_records_that_the_log_has(void **state)
+{
+    const struct leat_part parts[] = {{"f", 1}, {"gg", 2}, {"hhh", 3}};
+    const struct leat_session_payload opened = {.client = {{7}}, .session = 1};
+    const struct leat_frame frame = {.type_flags = LEAT_FRAME_SESSION_OPEN, .session = 1};
+    const struct leat_config config = {.worker_count = 1};
+    uint64_t laid[16];
+    const struct leat_wire_forward forward = {.client = {{7}},
+                                              .sequence = 6,
+                                              .total_bytes = leat_records_lay(laid, parts, 3),
+                                              .flags = 2u << LEAT_FORWARD_MORE_SHIFT};
+    const struct leat_wire_view view = {
+        .body = &forward, .payload = (const void *)laid, .payload_bytes = forward.total_bytes};
+    (void)state;
+    worker->env.config = &config;
+    assert_int_equal(leat_sessions_apply(the_log->tail.sessions, 0, &frame, &opened), LEAT_OK);
+    the_log->tail.sessions->rows[0].last_sequence = 7;
+    the_log->tail_is_valid = true;
+    forward_take(&worker->clients, the_log, &(struct leat_packet){.peer = 0}, &view);
+    assert_int_equal(offered.length_bytes, 3);
+    assert_memory_equal(offered.bytes, "hhh", 3);
+}
+
 /* Each side leaves half of the window to the other for a while, if that found none: nobody goes
  * without, and the largest entry has its turn. */
 static void a_full_window_is_shared_by_turns(void **state)
@@ -361,6 +402,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(of_large_records_only_the_first_comes_each_time, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(the_leader_says_what_it_has, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_pack_loses_the_records_that_the_log_has, setup, teardown),
         cmocka_unit_test_setup_teardown(a_full_window_is_shared_by_turns, setup, teardown),
         cmocka_unit_test_setup_teardown(what_is_far_away_is_told_without_its_place, setup,
                                         teardown),
