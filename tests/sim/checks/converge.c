@@ -372,7 +372,8 @@ static bool explain(const char **ret_why, uint32_t id, unsigned node, const char
     return false;
 }
 
-static bool log_converged(uint32_t id, const char **ret_why)
+/* `can_move`: the cluster has what it needs to move replicas and leaders to their places. */
+static bool log_converged(uint32_t id, bool can_move, const char **ret_why)
 {
     unsigned leading = 0, leader = 0;
     if (!check_log_exists(id))
@@ -397,7 +398,7 @@ static bool log_converged(uint32_t id, const char **ret_why)
                                replica->commit_d != end || check_truths[id].end.position != end))
             return explain(ret_why, id, i, "the replica is behind");
     }
-    if (lacks_a_node())
+    if (!can_move)
         return true;
     if (!log_is_placed(id, leader))
         return explain(ret_why, id, leader, "the voters or the names differ from the placement");
@@ -437,7 +438,7 @@ static bool addresses_are_known(void)
 bool check_converged(const char **ret_why)
 {
     for (uint32_t id = 0; id <= draw.logs; id++) {
-        if (!log_converged(id, ret_why))
+        if (!log_converged(id, !lacks_a_node(), ret_why))
             return false;
     }
     if (lacks_a_node())
@@ -474,9 +475,10 @@ bool check_told_of_damage(void)
 {
     const char *why;
     bool any = false;
+    bool can_move = !lacks_a_node() && !damage_is_told(0); /* log 0 holds the placements */
     for (uint32_t id = 0; id <= draw.logs; id++) {
         bool told = damage_is_told(id) || (id > 1 && damage_is_told(0)); /* which makes it */
-        if (!told && !log_converged(id, &why))
+        if (!told && !log_converged(id, can_move, &why))
             return false;
         any |= told;
     }
