@@ -20,6 +20,14 @@
   tasks:
     - name: Survey
       ansible.builtin.import_role: {name: leat, tasks_from: survey}
+    - name: Refuse a release that an upgraded node would refuse as its peer
+      ansible.builtin.shell: |
+        version=$(leatd --version) || exit
+        dpkg --compare-versions "${version#leatd }" ge 0.6.0 && exit
+        echo "$version cannot be upgraded one node at a time: see 'From before 0.6.0' in upgrades.md" >&2
+        exit 1
+      changed_when: false
+      check_mode: false
     - name: Check before
       ansible.builtin.import_role: {name: leat, tasks_from: healthy}
     - name: Install
