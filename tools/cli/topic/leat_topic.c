@@ -249,20 +249,6 @@ static int current_topic(const struct cli_common *common, struct leat_topic_info
     return exit_code == CLI_OK ? cli_topic_operand(common, ret_topic) : exit_code;
 }
 
-/* For a leat-keeper of 0.4.0 or earlier, which does not know CP6. */
-static int tombstones_keep(const struct cli_common *common, struct leat_topic_info *topic,
-                           char *explanation, size_t explanation_bytes)
-{
-    topic->tombstone_ns = 36500 * (86400 * CLI_SECOND_NS);
-    int rc = leat_topic_alter(common->socket, topic, explanation, explanation_bytes);
-    if (rc == LEAT_OK)
-        cli_warn(common,
-                 "a key that maps to another partition now keeps its last record in the "
-                 "old one: of a key's records, readers must take the one with the latest time. "
-                 "--tombstone-age is now 100 years, so that deleted keys do not return");
-    return rc;
-}
-
 int cli_topic_grow(int count, char **arguments)
 {
     struct cli_common common = {.name = "topic grow", .help = grow_help, .changes_catalogue = true};
@@ -282,12 +268,12 @@ int cli_topic_grow(int count, char **arguments)
         return exit_code;
     end_on_signal();
     client_topic_watch(common.json ? NULL : progress_tell);
-    int rc = (topic.flags & LEAT_TOPIC_COMPACTED) && partitions > topic.partitions
-                 ? tombstones_keep(&common, &topic, explanation, sizeof(explanation))
-                 : LEAT_OK;
-    if (rc == LEAT_OK)
-        rc = leat_topic_grow(common.socket, topic.name, (uint32_t)partitions, timeout_ns,
+    int rc = leat_topic_grow(common.socket, topic.name, (uint32_t)partitions, timeout_ns,
                              explanation, sizeof(explanation));
+    if (rc == LEAT_OK && (topic.flags & LEAT_TOPIC_COMPACTED) && partitions > topic.partitions)
+        cli_warn(&common,
+                 "a key that maps to another partition now keeps its last record in the old one: "
+                 "of a key's records, readers must take the one with the latest time");
     if (rc == LEAT_EEXISTS)
         return cli_fail(CLI_FAILED, rc, "topic grow: %s", explanation);
     return rc == LEAT_OK ? partitions_show(&common, partitions)
