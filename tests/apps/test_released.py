@@ -36,6 +36,7 @@ CORRECTED: list[tuple[str, str, str, str]] = [
      '"add", "default", "--uid", str(os.geteuid()), '),
     ("a new login has no rights", "kafka/test_logins.py", '*["--uid", str(7000 + number)] * (number > 0), ',
      '"--uid", str(7000 + number if number else 0), '),
+    ("redis-py is in the virtual environment", "test_kv.py", '"/usr/bin/python3"', repr(sys.executable)),
     ("an export drops no header unasked", "kafka/test_compressed.py", '"--from", "9")',
      '"--from", "259", "--values-only")'),
     *(("a service of format 1 raises itself", *row) for row in (
@@ -69,11 +70,13 @@ def unpack(folder: Path) -> None:
         text = (file := folder / "tests/apps" / name).read_text(encoding="utf-8")
         check(text.count(old) == 1, f"{reason}: {name} must have this once: {old}")
         file.write_text(text.replace(old, new), encoding="utf-8")
+    (folder / "tools/toolchain.sh").write_text('#!/bin/sh\nexec "$LEAT_TOOLCHAIN_SCRIPT" "$@"\n', encoding="utf-8")
 
 
 def output_of(job: str) -> tuple[int, str]:
     source, (script, *words) = cached(f"source-{RELEASE}", [Path(__file__)], unpack), job.split()
-    variables = {**os.environ, "LEAT_BUILD": os.path.abspath(BUILD), "LEAT_TEST_STAGE": "short"}
+    variables = {**os.environ, "LEAT_BUILD": os.path.abspath(BUILD), "LEAT_TEST_STAGE": "short",
+                 "LEAT_TOOLCHAIN_SCRIPT": str(ROOT / "tools/toolchain.sh")}  # which knows where the toolchains are
     with subprocess.Popen([sys.executable, "-B", source / "tests/apps" / script, *words], env=variables, text=True,
                           errors="replace", stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
         try:
