@@ -169,7 +169,10 @@ static void put_kind(unsigned kind)
     const struct leat_wire_item items[2] = {{.log_id = 1, .kind = LEAT_MESSAGE_APPEND},
                                             {.log_id = 2, .kind = LEAT_MESSAGE_APPEND_ACK}};
     const uint8_t bytes[24] = {0};
-    const struct leat_wire_route route = {.node_id = 3, .cost = 2, .hops = 2};
+    const struct {
+        struct leat_wire_times times;
+        struct leat_wire_way way;
+    } __attribute__((packed)) ways = {.way.route = {.node_id = 3, .cost = 2, .hops = 2}};
     const struct leat_wire_figure figure = {.log_id = 1, .term = 1};
     const struct leat_wire_header inner = {.kind = LEAT_WIRE_HELLO};
     if (kind >= LEAT_WIRE_FITNESS)
@@ -242,7 +245,8 @@ static void put_kind(unsigned kind)
         wire_version = LEAT_WIRE_VERSION;
         break;
     case LEAT_WIRE_FITNESS:
-        PUT(leat_wire_fitness, &route, sizeof(route), .to_incarnation = 1, .train_bytes = 4096);
+        wire_version = LEAT_WIRE_VERSION_TIMES;
+        PUT(leat_wire_fitness, &ways, sizeof(ways), .to_incarnation = 1, .train_bytes = 4096);
         break;
     case LEAT_WIRE_TRAIN:
         PUT(leat_wire_train, bytes, sizeof(bytes), .asked_ns = 1);
