@@ -15,7 +15,7 @@ packages=(gcc g++ make ninja-build pkg-config libdpdk-dev liburing-dev libisal-d
   libnghttp2-dev libprotobuf-c-dev protobuf-c-compiler
   libcurl4-openssl-dev libexpat1-dev iproute2 util-linux scdoc python3-venv ca-certificates tzdata)
 packages+=(liblz4-dev libsnappy-dev libzstd-dev zlib1g-dev uthash-dev) # for libleat and leat-kafka
-# --first-tests: what tools/test.sh needs. --tests: what .ci/run needs. --all-tests: what every stage needs.
+# --first-tests: what tools/test.sh needs. --tests: what .ci/run needs. --all-tests: what every command needs.
 first_test_packages=(libcmocka-dev kcat mariadb-client redis-tools)
 test_packages=("${first_test_packages[@]}" ccache git clang-format-22 clang-tidy-22 shellcheck abigail-tools
   e2fsprogs xfsprogs nftables strace valgrind prometheus openssl libhiredis-dev mariadb-server-core protobuf-compiler

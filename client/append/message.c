@@ -28,7 +28,6 @@ static int measure_field(const void *bytes, size_t length, uint64_t *total_bytes
     return LEAT_OK;
 }
 
-/* Checks the message and the feature level. */
 static int message_admit(const struct leat_envelope *message, size_t *ret_bytes)
 {
     if ((message->flags & ~(uint32_t)(SHARED_FLAGS | LEAT_ENVELOPE_NULL_HEADERS)) ||

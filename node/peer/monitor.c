@@ -106,7 +106,7 @@ static uint32_t references_gather(struct peer_table *peers)
 
 /* ---- the ways ---- */
 
-/* A peer of a release before 0.5.0 reports nothing, and is taken to be sound. */
+/* A peer that has sent no probe yet has reported nothing, and is taken to be sound. */
 struct leat_estimate monitor_way(const struct peer_table *peers, unsigned from, unsigned to)
 {
     if (from == to)

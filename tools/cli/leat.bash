@@ -85,7 +85,7 @@ _leat() {
     'topic rm') options=--yes topics=true ;;
     'consumer ls' | consumers) options='--topic --log --partitions' ;;
     'consumer rm') options='--topic --log' ;;
-    'service create') options='--replicas --segment --arena --allow --format --timeout
+    'service create') options='--replicas --segment --arena --allow --timeout
       --retention-bytes --retention-age --snapshot-bytes --snapshot-age --output-retention-bytes --output-retention-age --size-limit' ;;
     'service configure') options='--retention-bytes --retention-age --snapshot-bytes --snapshot-age --output-retention-bytes --output-retention-age --size-limit' ;;
     'service ls' | services) options=--names ;;
@@ -95,7 +95,7 @@ _leat() {
     'service discard' | 'service sessions' | 'service close') options=--timeout ;;
     'service snapshot') options='--force --timeout' ;;
     'service skip') options='--timer --session --command --timeout' ;;
-    'service upgrade') options='--force --format --timeout' ;;
+    'service upgrade') options='--force --timeout' ;;
     'service resume') options='--accept-loss --timeout' ;;
     'service replay') options='--backup --key-file --from-snapshot --history --last --count --from --to --user --session --match --rejected' ;;
     'service rm') options=--yes ;;
@@ -104,7 +104,6 @@ _leat() {
     'node add') options='--client --rack --id' ;;
     'node replace') options='--rack --id' ;;
     'node remove' | 'node rm') options='--fewer-replicas --no-wait --timeout' ;;
-    'node upgrade') options='--level' ;;
     'node drain') options='--end --no-wait --timeout' ;;
     'node prefer') options='--rack --end' ;;
     'node wait') options=--timeout ;;
