@@ -11,8 +11,6 @@
 #include "control_private.h"
 #include "open_files.h"
 
-#define LIMIT_WARNING_NS 10000000000ull /* between warnings: refused clients retry at once */
-
 static uint32_t descriptors_in_use(const struct node_control *control)
 {
     uint32_t count = control->left.count * OPEN_FILES_LEFT + control->listener_count;
@@ -33,7 +31,7 @@ static void limit_refuse(struct node_control *control, const char *cause)
     control->refused_open_files++;
     if (control->now_ns < control->limit_quiet_ns)
         return;
-    control->limit_quiet_ns = control->now_ns + LIMIT_WARNING_NS;
+    control->limit_quiet_ns = control->now_ns + CONTROL_WARNING_NS;
     (void)snprintf(line, sizeof(line),
                    "refusing clients: %s; the limit is %u open files (RLIMIT_NOFILE): %s or detach "
                    "clients",

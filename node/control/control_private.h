@@ -32,8 +32,9 @@
 
 #define CONTROL_CONNECTIONS_MAX         256u
 #define CONTROL_LINE_BYTES              1024u
-#define CONTROL_CONNECTIONS_PER_UID_MAX 64u /* others than the node's user and root */
-#define CONTROL_CONNECTIONS_KEPT        16u /* for these two */
+#define CONTROL_WARNING_NS              10000000000ull /* apart: refused clients retry at once */
+#define CONTROL_CONNECTIONS_PER_UID_MAX 64u            /* others than the node's user and root */
+#define CONTROL_CONNECTIONS_KEPT        16u            /* for these two */
 #define CONTROL_STRANGERS_MAX           16u /* connections of all who may not attach, together */
 #define CONTROL_RING_BYTES_PER_UID_MAX  (4ull << 30)   /* default rings for every connection */
 #define CONTROL_IDLE_NS                 10000000000ull /* without rings and without a request */
@@ -130,6 +131,7 @@ struct node_control {
     uint64_t socket_checked_ns;
     uint64_t accept_again_ns; /* accept(2) had no descriptor: the listener rests until then */
     uint64_t limit_quiet_ns;  /* no warning about the limit of open files until then */
+    uint64_t old_quiet_ns;    /* likewise, about an old library */
     void (*_Atomic warn)(void *context, const char *line); /* NULL: warnings are dropped */
     void *warn_context;
     char socket[LEAT_CONFIG_TEXT_BYTES];
@@ -234,9 +236,10 @@ bool channel_done(struct node_control *control, struct control_connection *conne
 /* Drops the listeners that have hung up, or all if the node stops. */
 void channels_prune(struct node_control *control);
 
-/* control_rings.c: an ATTACH request, and one enum leat_extension_step. False: hang up. */
-/* Refuses a library that cannot read the floor (FL4). */
+/* control_serve.c: refuses a library that cannot read the floor (FL4). */
 bool reply_old_library(struct node_control *control, struct control_connection *connection);
+
+/* control_rings.c: an ATTACH request, and one enum leat_extension_step. False: hang up. */
 bool serve_attach(struct node_control *control, struct control_connection *connection,
                   const struct leat_control_request *request);
 bool serve_extension(struct node_control *control, struct control_connection *connection,

@@ -87,8 +87,14 @@ bool reply_refusal(struct node_control *control, struct control_connection *conn
 
 bool reply_old_library(struct node_control *control, struct control_connection *connection)
 {
-    return reply_refusal(control, connection, LEAT_EVERSION,
-                         "its libleat is older than 0.5: restart or relink this program");
+    static const char why[] = "its libleat is older than 0.5: restart or relink this program";
+    if (control->now_ns >= control->old_quiet_ns) { /* the oldest libraries do not show a text */
+        char line[CONTROL_LINE_BYTES];
+        control->old_quiet_ns = control->now_ns + CONTROL_WARNING_NS;
+        (void)snprintf(line, sizeof(line), "refusing process %d: %s", (int)connection->pid, why);
+        control_warn(control, line);
+    }
+    return reply_refusal(control, connection, LEAT_EVERSION, why);
 }
 
 /* ---- commands ---- */

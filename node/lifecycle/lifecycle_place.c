@@ -340,6 +340,13 @@ static void reports_settle(struct node_lifecycle *life)
             life->renewed_version = atomic_load(&life->workers[0]->catalogue.version);
             life->left = true;
         }
+        if (command->cluster.operation == LEAT_CLUSTER_UPGRADE && command->error == LEAT_EINVAL) {
+            static struct logger_rate rate;
+            logger_limited(life->out, &rate, leat_clock_monotonic_ns(), LEAT_LOG_WARNING,
+                           "the leader of log 0 runs 0.6.0, and does not raise the feature level "
+                           "to %u while a node is down: start every node",
+                           LEAT_FEATURE_LEVEL_FLOOR);
+        }
         if (command->error != LEAT_OK)
             life->report_ns = leat_clock_monotonic_ns() + REPORT_RETRY_NS;
     }

@@ -262,6 +262,14 @@ static int admin_ask_leader(struct node_log *log, struct node_command *command)
     if (log->core.role != LEAT_FOLLOWER || log->core.leader == LEAT_CORE_NOBODY)
         return NODE_COMMAND_LATER;
     unsigned index = log->peers->of_member[log->core.leader];
+    const struct node_peer *leader = &log->peers->all[index];
+    if (command->cluster.operation == LEAT_CLUSTER_UPGRADE && leader->feature_level != 0 &&
+        leader->feature_level < leat_upgrade_level(&command->cluster)) /* it would not answer */
+        return command_explain(command, LEAT_EINVAL,
+                               "node %" PRIu32
+                               ", which leads log 0, runs a release without the new "
+                               "level: upgrade every node first",
+                               leader->node_id);
     const struct admin_payload payload = {command->change, command->cluster};
     struct leat_wire_admin body = {.request = command->change.request, .uid = command->uid};
     if (command->topic.operation != 0)

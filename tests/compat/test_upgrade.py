@@ -82,6 +82,10 @@ def upgrades(secure, cluster):
     load.advances_at(one)
     restart(one, LEATD, old_leat)
     mix_leaders(load, one, two)
+    for leader in one, two:
+        members.lead(leader, 0)
+        said = members.run(one, "node", "upgrade", code=1).stderr
+        check(b"runs a release without" in said, f"an early raise under the leader {leader.id}: {said}")
     restart(one, old_leatd, old_leat)  # until the feature level is raised, a node can go back
     load.advances_at(one)
     for node, other in (one, three), (two, three), (three, one):

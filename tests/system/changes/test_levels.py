@@ -62,6 +62,7 @@ def an_old_library_is_refused(cluster):
                       .ljust(208, b"\0"))
             reply = link.recv(4096)
         check(struct.unpack_from("<i", reply, 8) == (error,) and (b"relink" in reply) == bool(error), f"{reply}")
+    node.will_say(f"refusing process {os.getpid()}: its libleat is older")
 
 
 if __name__ == "__main__":
