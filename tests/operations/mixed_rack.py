@@ -2,6 +2,7 @@
 """Five encrypted nodes, a client node and a standby, with every kind of load and its audit."""
 import contextlib
 import copy
+import json
 import os
 import sys
 
@@ -17,7 +18,7 @@ from cluster import LEDGER, PATIENCE, check, must_run  # noqa: E402
 from fake_store import FakeStore  # noqa: E402
 from gateways import Gateway  # noqa: E402
 from load import Load as KafkaLoad  # noqa: E402
-from members import MIB, ask, create, healthy, join, next_address, run, until  # noqa: E402
+from members import MIB, ask, create, join, next_address, run, until  # noqa: E402
 from members import Load as NativeLoad  # noqa: E402
 from objects import Keeper  # noqa: E402
 from promotions import end  # noqa: E402
@@ -35,6 +36,12 @@ def listening(gateway):
     """Starts it, on a port that it keeps."""
     gateway.start().options += ["--listen", f"127.0.0.1:{gateway.port}"]
     return gateway
+
+
+def is_only_slow(node):
+    """The test's own loss and load make links limited or late, and commits slow. Health lists those in "warnings"."""
+    report = json.loads(run(node, "health", "--json", code=None).stdout or "{}")
+    return "healthy" in report and {name for name, rows in report.items() if rows} <= {"healthy", "warnings"}
 
 
 class MixedRack(Rack):
@@ -145,7 +152,8 @@ class MixedRack(Rack):
 
     def await_health(self):
         for node in self.cluster.nodes:
-            healthy(node)
+            node.answer()
+            until(lambda: is_only_slow(node), f"node {node.id} to find no problem but slowness")
         until(lambda: all(each.metric("brokers") == NODES for each in self.brokers.gateways), "the gateways' leases")
 
     def end_load(self):
