@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, Skip, check, run_tests, skip_unless_root, slow
+from cluster import LEAT, check, run_tests, skip_unless_root, slow
 from disks import MIB, Disks
 from members import Load, add, ask, conclude, create, healthy, lead, placement, refused, run, settings, until, view
 from test_health import problems
@@ -34,7 +34,7 @@ def offsets(node, log, *options):
 def reads_go_on(cluster, behind):
     durable = {node: node.now(1)["durable"] for node in cluster.nodes}
     current = [node for node in cluster.nodes if durable[node] >= sorted(durable.values())[1]]
-    check(behind not in current, f"the first leader is not behind: {durable}")
+    check(behind not in current, f"the node that was full first is not behind: {durable}")
     end = ask(current[0], "tail-position", 1)["next_offset"]
     for node in cluster.nodes:
         run(node, "tail-position", 1)
@@ -45,12 +45,14 @@ def reads_go_on(cluster, behind):
 
 
 def all_disks_are_full(cluster, is_leader_first=False):
-    """A node stalls at its first write that needs a new segment, and the nodes' writes begin at different places."""
+    """A leader that is elected while a majority is full may answer no tail query (docs/internals/edge-cases.md).
+    A full leader hands over if the others commit without it. So one disk fills first, and every later commit
+    needs the leader's."""
     with disks(cluster, cluster.nodes, 64) as disk_of:
         leader, hosts = start_with_metrics(cluster)
-        if is_leader_first:
-            disk_of[leader].fill()
-            append(cluster.follower(), 1, 5)
+        first = leader if is_leader_first else cluster.follower()
+        disk_of[first].fill()
+        append(next(node for node in cluster.nodes if node is not first), 1, 5)
         for disk in disk_of.values():
             disk.fill()
         append(last_leader := cluster.leader(), 1, 5, "--timeout", "1s", code=None)
@@ -64,16 +66,13 @@ def all_disks_are_full(cluster, is_leader_first=False):
         check(samples(hosts[leader.id])["leat_disk_full"] == 1, "the metric")
         until(lambda: any(samples(host)['leat_log_stalled{log="catalogue"}'] for host in hosts.values()), "an idle log")
 
-        # A leader that is elected while a majority is full may answer no tail query (docs/internals/edge-cases.md).
-        if has_same_leader := cluster.leader() is last_leader:
-            reads_go_on(cluster, leader if is_leader_first else None)
+        check(cluster.leader() is last_leader, "the leader has changed on full disks")
+        reads_go_on(cluster, first)
 
         for disk in disk_of.values():
             disk.make_room()
         healthy(leader)
         until(lambda: all(get(host, "/health")[0] == 200 for host in hosts.values()), "/health")
-    if not has_same_leader:
-        raise Skip("the leader changed on full disks, so the reads were not tried")
 
 
 def one_disk_is_full(cluster):
