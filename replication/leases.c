@@ -54,14 +54,21 @@ static uint32_t roll_slot(const struct leat_roll *roll, uint32_t fingerprint)
 static void roll_insert(struct leat_roll *roll, const uint32_t *fingerprints, uint32_t count)
 {
     LEAT_ASSERT(count <= LEAT_PRESENCE_MAX);
-    for (uint32_t i = 0; i < count; i++)
-        roll->slots[roll_slot(roll, fingerprints[i])] = fingerprints[i];
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t slot = roll_slot(roll, fingerprints[i]);
+        if (roll->slots[slot] != 0)
+            continue;
+        LEAT_ASSERT(roll->count < LEAT_ROLL_SLOTS / 2);
+        roll->taken[roll->count++] = (uint16_t)slot;
+        roll->slots[slot] = fingerprints[i];
+    }
 }
 
 void leat_roll_begin(struct leat_roll *roll, uint64_t now_ns, const uint32_t *fingerprints,
                      uint32_t count)
 {
-    memset(roll->slots, 0, sizeof(roll->slots));
+    while (roll->count > 0)
+        roll->slots[roll->taken[--roll->count]] = 0;
     roll->as_of_ns = now_ns;
     roll_insert(roll, fingerprints, count);
 }

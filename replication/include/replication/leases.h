@@ -19,6 +19,7 @@
 #define LEAT_PRESENCE_MAX 256u   /* clients of one node */
 #define LEAT_ROLL_SLOTS   32768u /* power of two */
 _Static_assert(LEAT_ROLL_SLOTS >= 2 * LEAT_NODES_MAX * LEAT_PRESENCE_MAX, "half stay empty");
+_Static_assert(LEAT_ROLL_SLOTS <= UINT16_MAX + 1, "a slot's number has 16 bits");
 
 /* The clients of one peer. */
 struct leat_presence {
@@ -31,9 +32,11 @@ struct leat_presence {
     uint32_t parts[LEAT_PRESENCE_MAX];
 };
 
-/* The clients of all reachable nodes. */
+/* The clients of all reachable nodes. It begins as zeros. */
 struct leat_roll {
     uint64_t as_of_ns; /* a client that is not listed was detached at some moment after this */
+    uint32_t count;
+    uint16_t taken[LEAT_ROLL_SLOTS / 2]; /* the slots in use, so that a pass need not clear all */
     uint32_t slots[LEAT_ROLL_SLOTS];
 };
 
