@@ -19,6 +19,7 @@ wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram
   'lifecycle': ['-Wl,--wrap=leat_clock_monotonic_ns'],
   'pool': ['-Wl,--wrap=leat_pages_collapse'], 'resend': ['-Wl,--wrap=peers_transmit'],
   'cut': ['-Wl,--wrap=leat_storage_room_bytes', '-Wl,--wrap=leat_storage_is_full'],
+  'campaigns': ['-Wl,--wrap=leat_core_step'],
   'rounds': ['-Wl,--wrap=leat_core_round_is_answered'],
   'trims': ['-Wl,--wrap=log_append', '-Wl,--wrap=log_publish', '-Wl,--wrap=leat_port_recall',
     '-Wl,--wrap=log_use_config', '-Wl,--wrap=leat_storage_cut'],
@@ -29,7 +30,7 @@ wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram
 with_core = [node_dep.partial_dependency(compile_args: true, includes: true), replication_dep, base_dep]
 needs = {'lifecycle': node_dep, 'heartbeats': with_core, 'absence': with_core,
   'probe': with_core, 'items': with_core, 'waits': with_core, 'handovers': with_core}
-foreach name : ['catalogue', 'resend', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'preferred_racks', 'pool', 'forced', 'forks', 'topics', 'reassembly', 'repair', 'cut', 'dispatch', 'rounds', 'sparse', 'trims', 'segments', 'waits', 'waiting', 'membership', 'handovers', 'catch_up']
+foreach name : ['catalogue', 'resend', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'preferred_racks', 'pool', 'forced', 'forks', 'topics', 'reassembly', 'repair', 'cut', 'dispatch', 'rounds', 'sparse', 'trims', 'segments', 'waits', 'waiting', 'membership', 'handovers', 'campaigns', 'catch_up']
   sources = ['test_' + name + '.c']
   foreach source : alone.get(name, [])
     sources += '../../node/' + source + '.c'
@@ -74,7 +75,7 @@ test('node-verdict',
 
 test('node-routes',
   executable('test_routes', 'test_routes.c', include_directories: inc_node_private,
-    link_args: '-Wl,--wrap=verdict_take_writes',
+    link_args: ['-Wl,--wrap=verdict_take_writes', '-Wl,--wrap=peers_transmit_direct'],
     dependencies: [node_dep, cmocka_dep]),
   protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
 

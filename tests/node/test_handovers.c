@@ -210,6 +210,39 @@ static void a_lossy_port_is_left_after_a_second(void **state)
                               "with a better disk or better links");
 }
 
+static void all_measure_their_links_while_a_handover_is_planned(void **state)
+{
+    (void)state;
+    assert_int_equal(successor_after(1, leat_member_bit(HOST)), NOBODY);
+    assert_false(peers.monitor.plans_remedy);
+    make_port_lossy();
+    assert_int_equal(successor_after(1, leat_member_bit(HOST)), NOBODY);
+    assert_true(peers.monitor.plans_remedy);
+}
+
+static void a_leader_steps_down_after_a_failed_transfer(void **state)
+{
+    (void)state;
+    make_port_lossy();
+    assert_int_equal(successor_after(5, leat_member_bit(HOST)), HOST);
+    led.core.transfer_to = LEAT_CORE_NOBODY;
+    successor = NOBODY;
+    assert_int_equal(successor_after(1, leat_member_bit(HOST)), NOBODY);
+    assert_int_equal(led.core.role, LEAT_FOLLOWER);
+}
+
+/* The commits are fast, because the third voter's link is sound. */
+static void a_troubled_way_to_a_host_that_appends_is_left(void **state)
+{
+    (void)state;
+    set_way(SELF, HOST, NEAR_US, true);
+    assert_int_equal(successor_after(20, 0), NOBODY);
+    peers.all[HOST].monitor.rerouted_ns = env.now_ns; /* a relay comes first */
+    assert_int_equal(successor_after(20, leat_member_bit(HOST)), NOBODY);
+    peers.all[HOST].monitor.rerouted_ns = 0;
+    assert_int_not_equal(successor_after(5, leat_member_bit(HOST)), NOBODY);
+}
+
 static void a_host_counts_until_it_has_been_idle(void **state)
 {
     (void)state;
@@ -357,6 +390,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_lossy_port_is_left_after_a_second, setup),
+        cmocka_unit_test_setup(all_measure_their_links_while_a_handover_is_planned, setup),
+        cmocka_unit_test_setup(a_leader_steps_down_after_a_failed_transfer, setup),
+        cmocka_unit_test_setup(a_troubled_way_to_a_host_that_appends_is_left, setup),
         cmocka_unit_test_setup(a_host_counts_until_it_has_been_idle, setup),
         cmocka_unit_test_setup(one_voter_must_be_better_all_the_time, setup),
         cmocka_unit_test_setup(either_end_can_call_a_way_troubled, setup),

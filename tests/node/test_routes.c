@@ -13,6 +13,17 @@ void __wrap_verdict_take_writes(struct node_env *env, uint32_t others_us)
     (void)env, (void)others_us;
 }
 
+static unsigned sent_to[2];
+
+__typeof__(peers_transmit_direct) __wrap_peers_transmit_direct;
+int __wrap_peers_transmit_direct(struct peer_table *table, unsigned peer, unsigned to_worker,
+                                 struct leat_wire_header *header, const void *payload)
+{
+    (void)table, (void)to_worker, (void)header, (void)payload;
+    sent_to[peer]++;
+    return LEAT_OK;
+}
+
 static const struct leat_config config = {.node_id = 1, .worker_count = 1};
 static struct node_env env = {.config = &config};
 static struct peer_table peers = {.env = &env, .count = 2};
@@ -94,6 +105,25 @@ static void a_long_detour_ends_with_each_outage(void **state)
     assert_false(relays_after(1));
 }
 
+static void a_message_takes_both_ways_in_the_first_second_of_a_cut(void **state)
+{
+    (void)state;
+    const struct leat_wire_header header = {0};
+    cut(&peers.all[TARGET].monitor);
+    assert_true(relays_after(1));
+    peers.all[RELAY].node_id = 2;
+    peers.all[RELAY].feature_level = LEAT_FEATURE_LEVEL_MAX;
+    peers.all[RELAY].worker_count = 1;
+    peers.all[RELAY].links[0].known = true;
+    peers.all[RELAY].links[0].heard_ns = env.now_ns;
+    sent_to[RELAY] = 0;
+    assert_false(relay_is_enough(&peers, TARGET, 0, &header, NULL));
+    assert_int_equal(sent_to[RELAY], 1);
+    assert_true(relays_after(3));
+    peers.all[RELAY].links[0].heard_ns = env.now_ns;
+    assert_true(relay_is_enough(&peers, TARGET, 0, &header, NULL));
+}
+
 static void a_lossy_relay_replaces_only_a_slow_link(void **state)
 {
     (void)state;
@@ -163,6 +193,7 @@ int main(void)
         cmocka_unit_test_setup(a_suspect_link_begins_no_detour_and_ends_none, setup),
         cmocka_unit_test_setup(a_troubled_relay_serves_only_while_a_cut_lasts, setup),
         cmocka_unit_test_setup(a_long_detour_ends_with_each_outage, setup),
+        cmocka_unit_test_setup(a_message_takes_both_ways_in_the_first_second_of_a_cut, setup),
         cmocka_unit_test_setup(a_lossy_relay_replaces_only_a_slow_link, setup),
         cmocka_unit_test_setup(a_detour_that_loses_under_load_ends, setup),
         cmocka_unit_test_setup(a_cut_is_forgotten_when_both_ends_turn_out_to_be_client_nodes,

@@ -40,7 +40,9 @@ def at_most(value, budget):
 
 
 def stream(_, **settings):
-    at_most(run(**settings)["excess"], 1.1)
+    """With loss, the seed decides how much is repeated."""
+    for nth in range(4 if "loss_ppm" in settings else 1):
+        at_most(run(nth, **settings)["excess"], 1.1)
 
 
 def large_record(_, **settings):
