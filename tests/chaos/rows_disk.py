@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """D: disks that tear, lie, rot, fail, crawl and get stuck, and files that change under a node."""
+import contextlib
 import mmap
 import os
 import shutil
@@ -22,6 +23,13 @@ SMALL = {"segment": "1MiB", "arena": "4MiB", "window": "1MiB", "scrub": "200MiB"
 
 def file_of(node, name):
     return os.path.join(node.data, "w0", name)
+
+
+def holds_open(node, path):
+    folder = f"/proc/{node.process.pid}/fd"
+    with contextlib.suppress(FileNotFoundError):  # a descriptor was closed meanwhile
+        return any(os.path.samefile(os.path.join(folder, name), path) for name in os.listdir(folder))
+    return False
 
 
 def sealed(stage, node):
@@ -432,9 +440,11 @@ class FilesGo(Row):
     settings = {"segment": "64MiB", "arena": "128MiB"}  # a segment stays active for seconds
 
     def written(self, stage, node):
-        """The segment that is written, a good while before it is full."""
+        """The segment that is written, a good while before it is full. A node that has just started may not have
+        opened it yet, and would then rightly take a copy for the segment."""
         def there():
-            return 0 < stage.state(node)["durable"] % (64 * MIB) < 40 * MIB and active(stage, node)
+            path = 0 < stage.state(node)["durable"] % (64 * MIB) < 40 * MIB and active(stage, node)
+            return path and holds_open(node, path) and path
         return wait_for(there, f"a segment of node {node.id} that is not nearly full", 60)
 
     def inject(self, stage):
