@@ -23,7 +23,7 @@ test_packages=("${first_test_packages[@]}" ccache git clang-format-22 clang-tidy
 test_packages+=(ansible-lint yamllint checkstyle cppcheck php-codesniffer libxml2-utils tidy sassc) # for lint.py
 test_packages+=(meson) # for the previous release
 test_packages+=(python3-confluent-kafka) # leat-kafka-compare is packaged, so it runs on Debian's Python
-all_test_packages=(clang-22 libclang-rt-22-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
+all_test_packages=(clang-22 libclang-rt-22-dev llvm-22 libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
   sysbench ansible-core mmdebstrap debian-archive-keyring libhdrhistogram-java libmariadb-dev redis-server
   php-cli php-mysql php-redis php-illuminate-cache php-illuminate-redis)
 compare_packages=(libuv1-dev libraft-dev libnats-dev nats-server etcd-server redis-server libhiredis-dev

@@ -7,7 +7,7 @@ set -eu
 # bcmp: what clang makes of a memcmp whose order nobody looks at
 allowed='^(memcpy|memmove|memset|memcmp|bcmp|leat_assert_fail|__stack_chk_fail)$'
 # a sanitizer's calls are not the core's
-noise='^(__asan_|__ubsan_|__sanitizer|_GLOBAL_OFFSET_TABLE_$)'
+noise='^(__asan_|__(start|stop)_asan_globals$|__ubsan_|__sanitizer|_GLOBAL_OFFSET_TABLE_$)'
 undefined=$(mktemp)
 defined=$(mktemp)
 trap 'rm -f "$undefined" "$defined"' EXIT
