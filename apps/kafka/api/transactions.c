@@ -32,19 +32,9 @@ static struct outcome txn_run(struct request *request, enum command_kind kind,
     return outcome;
 }
 
-/* KF20: the producer of a forgotten id may have been fenced, so it cannot resume. */
 static struct outcome producer_init(struct request *request, const struct txn_command *command)
 {
     const int16_t fenced_version = 4;
-    if (command->transaction && command->producer >= 0) {
-        if (!request_barrier(request))
-            return (struct outcome){KAFKA_NOT_COORDINATOR, -1, -1};
-        if (!state_txn(&kafka.state, command->transaction))
-            return (struct outcome){request->head.version < fenced_version
-                                        ? KAFKA_INVALID_PRODUCER_EPOCH
-                                        : KAFKA_PRODUCER_FENCED,
-                                    -1, -1};
-    }
     for (;;) {
         struct outcome outcome = txn_run(request, COMMAND_TXN_INIT, command, fenced_version);
         if (outcome.error != KAFKA_POLICY_VIOLATION)

@@ -83,7 +83,7 @@ enum kafka_error apply_txn_init(struct change *change, const struct txn_command 
         if (!change_coordinates(change, txn.key))
             return KAFKA_NOT_COORDINATOR;
         if (!present && command->producer >= 0 && change->state->format >= STATE_FORMAT_GRANTS)
-            return KAFKA_PRODUCER_FENCED; /* KF20, if the id went after the handler's check */
+            return KAFKA_PRODUCER_FENCED; /* KF20: it may have been fenced before the id went */
         if (!present && !txns_have_room(change->state))
             return KAFKA_POLICY_VIOLATION;
         txn = present ? *present : txn;
