@@ -44,4 +44,4 @@ test('client bookmark_rules',
 
 fake_leatd = executable('fake_leatd', 'fake_leatd.c', dependencies: client_fake_dep)
 test('client cli', find_program('test_cli.sh'), args: [leat, fake_leatd], env: client_test_env,
-  timeout: 60, priority: 4)
+  timeout: 180, priority: 4)

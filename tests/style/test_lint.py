@@ -75,10 +75,10 @@ def each_linter_reports_a_new_file(folder):
 def other_languages_are_linted_and_an_unknown_one_fails(folder):
     make_project(folder)
     shutil.copytree(ROOT / "tools/lint", Path(folder, "tools/lint"))
-    for name in ".yamllint", "tests/.eslintrc.json", "tools/toolchain.sh":
+    for name in ".yamllint", "tests/.eslintrc.json", "tools/toolchain.sh", "tools/env.sh":
         shutil.copy(ROOT / name, Path(folder, name))
     Path(folder, ".cache/leat").mkdir(parents=True)
-    for built in (path for name in ("revive-*", "toolchain-go") for path in cache_folder().parent.glob(name)):
+    for built in cache_folder().parent.glob("revive-*"):
         Path(folder, ".cache/leat", built.name).symlink_to(built)
     faults = {
         "eslint": ("tests/a.js", "missing();\n"),

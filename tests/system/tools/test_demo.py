@@ -44,7 +44,8 @@ def processes_of(place):
 class Demo:
     """A run of demo.sh in a directory of its own."""
 
-    def __init__(self, cluster, text=b"", user=None, arguments=(), bench="--seconds 0.3", path=None, enter=()):
+    def __init__(self, cluster, text=b"", user=None, arguments=(), bench="--seconds 0.3", path=None, enter=(),
+                 build=BUILD):
         self.before = files_left()
         self.dir = os.path.join(cluster.dir, "demo")
         self.file = os.path.join(cluster.dir, "text")
@@ -55,7 +56,7 @@ class Demo:
         if user is not None:
             os.chown(self.dir, user, user)
             arguments = ["setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups", *arguments]
-        environment = {**os.environ, "LEAT_BUILD": os.path.abspath(BUILD), "LEAT_DEMO_DIR": self.dir,
+        environment = {**os.environ, "LEAT_BUILD": os.path.abspath(build), "LEAT_DEMO_DIR": self.dir,
                        "LEAT_DEMO_BENCH": bench}
         if path:
             environment["PATH"] = f"{path}:{environment['PATH']}"
@@ -200,7 +201,8 @@ def not_installable(cluster):
         with open(os.path.join(tools, name), "w", encoding="utf-8") as script:
             script.write(f"#!/bin/sh\n{does}\n")
         os.chmod(script.name, 0o755)
-    Demo(cluster, b"x", path=tools).fails(1, "Unable to locate package", "apt-get install", by="deps.sh")
+    demo = Demo(cluster, b"x", path=tools, build=os.path.join(cluster.dir, "no-build"))  # a given build needs none
+    demo.fails(1, "Unable to locate package", "apt-get install", by="deps.sh")
 
 
 TESTS = [
