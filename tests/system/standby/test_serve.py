@@ -4,6 +4,7 @@
 import contextlib
 import glob
 import os
+import queue
 import shutil
 import socket
 import struct
@@ -116,16 +117,29 @@ def pauses(cluster):
 
 
 class Distant(relay.Relay):
-    """Node 3 is 20 ms away in each direction."""
+    """Node 3 is 20 ms away in each direction. One thread delays all datagrams, in their order."""
+
+    def __enter__(self):
+        self.travelling = queue.SimpleQueue()
+        self.deliverer = threading.Thread(target=self.deliver)
+        self.deliverer.start()
+        return super().__enter__()
+
+    def __exit__(self, *_):
+        self.travelling.put(None)
+        self.deliverer.join()
+        super().__exit__()
 
     def send(self, sender, receiver, datagram):
-        def arrive():
-            with contextlib.suppress(OSError):  # the relay has ended
-                relay.Relay.send(self, sender, receiver, datagram)
         if 3 in (sender, receiver):
-            threading.Timer(0.02, arrive).start()
+            self.travelling.put((time.monotonic() + 0.02, sender, receiver, datagram))
         else:
-            arrive()
+            super().send(sender, receiver, datagram)
+
+    def deliver(self):
+        for due, *message in iter(self.travelling.get, None):
+            time.sleep(max(0, due - time.monotonic()))
+            super().send(*message)
 
 
 def distant_leader(cluster):
