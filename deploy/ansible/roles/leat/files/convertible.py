@@ -32,7 +32,7 @@ def check_config(config: Any) -> Iterator[str]:
     """The new node has no data directory or certificate yet, and the old node has the socket."""
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, "leat.yaml")
-        trial = {**config, "socket": os.path.join(folder, "leat.sock"),
+        trial = {**config, "socket": os.path.join(folder, "leat.sock"), "net": {**config["net"], "cleartext": True},
                  "storage": {**config["storage"], "data_dir": os.path.join(folder, "data")}}
         trial.pop("security", None)
         with open(path, "w", encoding="utf-8") as file:
