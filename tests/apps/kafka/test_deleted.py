@@ -109,7 +109,7 @@ def tr1_outlasts_segments_restarts_and_a_promotion(cluster: Cluster) -> None:
     lead(one, ask(one, "log", "info", "t.0")["log"])
     three.stop()
     run(two, "log", "trim", "t.0", "--offset", 5)
-    run(one, "append", "--topic", "t", data=(b"." * 30000 + b"\n") * 82)  # only BASE frames have the start then
+    run(one, "append", "--topic", "t", data=(b"." * 30000 + b"new\n") * 82)  # only BASE frames have the start then
     three.start()
     cluster.power_cycle()
     with following(main, 11) as standby:
