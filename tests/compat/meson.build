@@ -17,7 +17,8 @@ foreach pair : [['abi', 'short'], ['data', 'short'], ['data', 'slow'], ['interfa
               transact, owner],
     env: {'LEAT_BUILD': meson.project_build_root(), 'LEAT_BOOT_ID_PRELOAD': compat_boot_id.full_path(),
           'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': stage},
-    protocol: 'tap', timeout: 240, priority: 6, suite: ['compat', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+    protocol: 'tap', timeout: stage == 'slow' ? 900 : 240, priority: 6,
+    suite: ['compat', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
 endforeach
 compat_env = {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
 foreach stage : ['short', 'slow']

@@ -82,7 +82,7 @@ def is_asleep(process):
 
 
 @contextlib.contextmanager
-def crash_at_next_record(process, node, log):
+def crash_at_next_record(process, node, log, is_raised=lambda: False):
     """The process runs only while its node stands still, so it takes one step at a time. Then both lose power."""
     def step():
         node.pause()
@@ -90,7 +90,7 @@ def crash_at_next_record(process, node, log):
         wait_for(lambda: is_asleep(process), "the process to wait for its node")
         process.send_signal(signal.SIGSTOP)
         node.go_on()
-        return node.now(number)["next_offset"] > end
+        return node.now(number)["next_offset"] > end or is_raised()
     process.send_signal(signal.SIGSTOP)
     number = leat(node, "log", "info", log)[0]["log"]
     end = node.now(number)["next_offset"]
@@ -104,14 +104,16 @@ def crash_at_next_record(process, node, log):
 
 
 def keyspace_and_database_survive_crashes(cluster):
-    """Two crashes during the upgrade of keyspace 1, and two during the conversion of format 1."""
+    """Two crashes during the upgrade of keyspace 1, and two during the conversion of format 1. That is one
+    transaction, so it may be whole at the first crash."""
     def convert(gateway):
         with contextlib.suppress(pymysql.OperationalError):
-            rows(connect(gateway, user=USER, password=PASSWORD), "SELECT * FROM people")
+            people.extend(rows(connect(gateway, user=USER, password=PASSWORD), "SELECT * FROM people"))
+    people = []
     node, _ = start(cluster, HERE / "5ebc2217/gateways")
     for kind, log in [("kv", "kv"), ("sql", "sql.db")] * 2:
         gateway = Gateway(node, kind).start()
-        with ThreadPoolExecutor() as pool, crash_at_next_record(gateway.process, node, log):
+        with ThreadPoolExecutor() as pool, crash_at_next_record(gateway.process, node, log, lambda: people):
             if kind == "kv":
                 (client := Client(gateway.port)).send("AUTH", USER, PASSWORD)
                 client.send("LEAT.UPGRADE")

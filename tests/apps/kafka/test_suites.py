@@ -22,7 +22,8 @@ LIBRDKAFKA = (1, 2, 3, 5, 7, 8, 12, 13, 14, 15, 17, 18, 19, 20, 21, 22, 26, 29, 
               94, 99, 102, 103, 112, 113, 114, 118, 122, 125, 129, 130, 132, 137, 140)
 # These run alone, because other tests' load can fail them. Test 33 deletes topics that its open consumer creates again
 # if it refreshes its metadata meanwhile, also with Kafka. Test 40 allows one second, whatever the timeouts' multiplier.
-ALONE = "0033", "0040"
+# Test 103 gives the client's own thread one millisecond to refuse a second init_transactions().
+ALONE = "0033", "0040", "0103"
 # The parts of test 11, but for the one that turns compaction on for an existing topic.
 PRODUCE_BATCH = "test_single_partition", "partitioner", "test_per_message_partition_flag"
 # These need unsupported requests, or their own broker.
@@ -59,7 +60,7 @@ def librdkafka(brokers):
     chosen = [f"{number:04}" for number in LIBRDKAFKA if number != 103 or len(brokers.ports) >= 3]
     shared = [name for name in chosen if name not in ALONE]
     runs = [(shared[i:i + 12], {}) for i in range(0, len(shared), 12)]  # the tests leave their topics behind
-    runs += [([name], {}) for name in ALONE]
+    runs += [([name], {}) for name in chosen if name in ALONE]
     for part, only in runs + [(["0011"], {"SUBTESTS": subtest}) for subtest in PRODUCE_BATCH]:
         check(passed(brokers, [folder + "/test-runner", "-p6", "-Q", "-L"], r"\d{4}_\w+ +\| +PASSED",
                      folder, TESTS=",".join(part), RDKAFKA_TEST_CONF=settings, CI="true", TEST_KAFKA_VERSION="2.4.0",

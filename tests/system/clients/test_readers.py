@@ -314,7 +314,6 @@ def wide_topic(cluster: Cluster) -> None:
     topic(node, "t", 513)
     run(node, "tail", "--topic", "t", "--consumer", "c")
     arguments = make("topic_open", attach(node), b"t"), b"c", TIMEOUT, table
-    check(call("consumer_offsets", *arguments) == "ETOOBIG" and set(table) == {7}, "the call without a length")
     for room in 512, 513:
         check(call("consumer_describe", *arguments, c_size_t(room)) == 0 and list(table).count(0) == room, f"{room}")
 

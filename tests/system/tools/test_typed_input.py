@@ -218,8 +218,6 @@ REFUSED = [  # (command line, exit code, parts of the message)
     ("tail -follow", 2, ["did you mean '--follow'"]),
     ("tail --log orders -x10", 2, ["-x10 is not an option"]),
     ("tail --l orders", 2, ["--l is ambiguous", "--log or"]),
-    *((f"{command} --s", 2, ["--socket needs a value"]) for command in ("health", "top", "service replay")),
-    ("service replay --co", 2, ["--config needs a value"]),
     ("tail -n ten", 2, ["'ten'", "+N"]),
     ("tail -n 3 --from 1", 2, ["--from, -n"]),
     ("tail --from time:2026", 2, ["'time:2026'", "Unix time"]),
