@@ -74,6 +74,7 @@ static const struct system_variable system_variables[] = {
     {"sql_safe_updates", "0", "|0|"},
     {"sql_select_limit", "18446744073709551615", ANY},
     {"system_time_zone", "UTC", NULL},
+    {"terminology_use_previous", "NONE", "|NONE|BEFORE_8_0_26|BEFORE_8_2_0|"},
     {"time_zone", "+00:00", ""},
     {"transaction_isolation", "SERIALIZABLE", ISOLATIONS},
     {"transaction_read_only", "0", SWITCH},
