@@ -15,6 +15,7 @@ import time
 import zlib
 from collections.abc import Callable
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 from changes import GitError, git
@@ -28,6 +29,7 @@ DURATIONS = cache_folder().with_name("durations.json")  # of each job's last run
 ON_DISK = "deploy", "system storage, slow", "operations, every action"  # like the jobs that run alone
 END_SECONDS = 60  # for a job that was told to end, to undo what it began
 SYS_PIDFD_OPEN = 434
+SPARE_CORES_MIN = 0.3  # for one more slow job to start
 
 
 def shrink_ramdisk() -> None:
@@ -55,7 +57,7 @@ class Process:
         folder.mkdir(parents=True, exist_ok=True)
         self.paths = {kind: folder / f"{job.title.replace('/', ' ')}.{kind}" for kind in ("stdout", "stderr", "json")}
         self.paths["json"].unlink(missing_ok=True)
-        command = [*(["chrt", "--idle", "0"] if job.kind == Kind.BACKGROUND else ["env"]), *job.command,
+        command = [*(["nice", "-n1", "chrt", "--idle", "0"] if job.kind == Kind.BACKGROUND else ["env"]), *job.command,
                    *(["--name", job.name, "--out", str(self.paths["json"])] if job.gate else [])]
         if job.seed is not None and job.takes_seed_option:
             command += ["--seed", str(job.seed)]
@@ -98,12 +100,39 @@ class Process:
         return result | output
 
 
-def next_job(waiting: list[Job], running: list[Kind]) -> Job | None:
-    """Jobs with nodes start in their order. One job that computes runs beside them."""
+class SpareCores:
+    """Nodes wake for their timers as long as their job lasts. So a job that waits for a core costs more CPU time."""
+
+    def __init__(self) -> None:
+        self.restart()
+
+    @staticmethod
+    def spare_seconds() -> float:
+        """The columns nice, idle and iowait of our cores. Jobs in the background count as nice."""
+        ours = {f"cpu{core}" for core in os.sched_getaffinity(0)}
+        rows = map(str.split, Path("/proc/stat").read_text(encoding="utf-8").splitlines())
+        return sum(int(row[2]) + int(row[4]) + int(row[5]) for row in rows if row[0] in ours) / os.sysconf("SC_CLK_TCK")
+
+    def restart(self) -> None:
+        self.began, self.before = time.monotonic(), self.spare_seconds()
+
+    def has_room(self) -> bool:
+        """True at most once in a second, so that the load of a job shows before the next one starts."""
+        seconds, before = time.monotonic() - self.began, self.before
+        if seconds < 1:
+            return False
+        self.restart()
+        return self.before - before >= SPARE_CORES_MIN * seconds
+
+
+def next_job(waiting: list[Job], running: list[Kind], has_room: bool = True) -> Job | None:
+    """Jobs with nodes start in their order. One job that computes runs beside them. A slow job needs `has_room`."""
     if Kind.QUIET in running:
         return None
-    first = {job.kind: job for job in reversed(waiting)}
-    nodes = next((job for job in waiting if job.kind in (Kind.ALONE, Kind.BESIDE)), None)
+    is_full = not has_room and set(running) - {Kind.BACKGROUND}
+    ready = [job for job in waiting if not is_full or job.group in SHORT_GROUPS or job.kind == Kind.BACKGROUND]
+    first = {job.kind: job for job in reversed(ready)}
+    nodes = next((job for job in ready if job.kind in (Kind.ALONE, Kind.BESIDE)), None)
     if Kind.BACKGROUND in first and running.count(Kind.BACKGROUND) < CORES:
         return first[Kind.BACKGROUND]
     slots = CORES + (4 if nodes and nodes.group in SHORT_GROUPS else 2)  # short tests mostly wait for their nodes
@@ -117,11 +146,14 @@ def next_job(waiting: list[Job], running: list[Kind]) -> Job | None:
 def run(waiting: list[Job], take: Callable[[Job, Result], None], end: float = float("inf")) -> None:
     """No job starts after `end`."""
     running: list[Process] = []
+    cores = SpareCores()
     try:
         while running or (waiting and time.monotonic() < end):
-            while time.monotonic() < end and (job := next_job(waiting, [process.job.kind for process in running])):
+            while time.monotonic() < end and (
+                    job := next_job(waiting, [process.job.kind for process in running], cores.has_room())):
                 waiting.remove(job)
                 running.append(Process(job))
+                cores.restart()
             for process in select.select(running, [], [], 1)[0]:
                 running.remove(process)
                 take(process.job, process.finish())

@@ -24,6 +24,14 @@ def kinds_exclude_each_other(folder):
     assert all({(kind, Kind.QUIET), (Kind.QUIET, kind)} <= excluded for kind in Kind)
 
 
+def slow_jobs_wait_for_spare_cores(folder):
+    def starts(group, kind, *running):
+        return bool(test_run.next_job([Job(group, "", kind, Path(folder), [])], list(running), has_room=False))
+    assert not starts("engine", Kind.BESIDE, Kind.BESIDE) and not starts("interop", Kind.COMPUTES, Kind.ALONE)
+    assert starts("engine", Kind.BESIDE) and starts("engine", Kind.BESIDE, Kind.BACKGROUND)
+    assert starts("check", Kind.BESIDE, Kind.BESIDE) and starts("engine", Kind.BACKGROUND, Kind.BESIDE)
+
+
 def every_bad_end_fails(folder):
     good = "echo 1..1; echo ok 1"
     expected = {good: "ok", "exit 77": "skipped", "true": "skipped", f"{good}; exit 1": "FAILED",
@@ -102,6 +110,6 @@ def wrong_arguments_are_refused(_folder):
 
 
 if __name__ == "__main__":
-    sys.exit(tap.run_tests([kinds_exclude_each_other, every_bad_end_fails, each_job_has_its_command,
-                            only_a_whole_command_has_a_floor, a_failed_seed_is_tried_first_until_it_passes,
-                            wrong_arguments_are_refused]))
+    sys.exit(tap.run_tests([kinds_exclude_each_other, slow_jobs_wait_for_spare_cores, every_bad_end_fails,
+                            each_job_has_its_command, only_a_whole_command_has_a_floor,
+                            a_failed_seed_is_tried_first_until_it_passes, wrong_arguments_are_refused]))
